@@ -46,7 +46,7 @@ def json_schema() -> dict[str, Any]:
     for cls in _structs([Scenario, *members]):
         _write_defaults(cls, definitions[cls.__name__])
         _describe(cls, definitions[cls.__name__])
-        if issubclass(cls, Steady):  # opening hours give it a default
+        if issubclass(cls, Steady):  # the loader derives a missing ``stop`` from the opening hours
             definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
     # A limit or a fault may also be written as one string.
@@ -54,6 +54,7 @@ def json_schema() -> dict[str, Any]:
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}
     faults = definitions["Scenario"]["properties"]["faults"]
     faults["items"] = {"anyOf": [faults["items"], {"type": "string"}]}
+    # ``expect.advisory`` takes some keys of ``expect``, written in the same way.
     advisory = definitions["ExpectAdvisory"]["properties"]
     advisory.update({key: definitions["Expect"]["properties"][key] for key in advisory})
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
@@ -70,8 +71,8 @@ def json_schema() -> dict[str, Any]:
 
 
 def _allow_extension(definitions: dict[str, Any]) -> None:
-    """Add the fields that the loader resolves. Only a scenario without a base needs all the
-    required fields, of the top level and of the tables that a variant can change."""
+    """Add ``steps``, ``extends`` and ``replace``, which the loader removes before it builds a
+    ``Scenario``. Also make the required fields optional for a file that has ``extends``."""
     scenario = definitions["Scenario"]
     partial = _partial(scenario, "", definitions)["properties"]
     complete = {
@@ -96,8 +97,8 @@ def _allow_extension(definitions: dict[str, Any]) -> None:
 
 
 def _partial(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> dict[str, Any]:
-    """The schema of a variant's value at ``path``, in which merged tables require only their id.
-    Adds a definition ``PartialNAME`` for each table that differs."""
+    """Relax the schema at ``path`` for a variant, whose tables are merged into those of its base
+    and so need at most an ``id``. Adds a definition ``PartialNAME`` for each relaxed table."""
     relaxed = dict(schema)
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
@@ -107,7 +108,7 @@ def _partial(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> 
     if "anyOf" in schema:
         relaxed["anyOf"] = [_partial(option, path, definitions) for option in schema["anyOf"]]
         relaxed.pop("discriminator", None)
-    if "items" in schema and path in BY_ID:
+    if "items" in schema and path in BY_ID:  # other lists replace the base's, so must be complete
         relaxed["items"] = _partial(schema["items"], f"{path}[]", definitions)
     if isinstance(values := schema.get("additionalProperties"), dict):
         relaxed["additionalProperties"] = _partial(values, f"{path}.*", definitions)
@@ -128,6 +129,8 @@ def _as_written(schema: Any) -> Any:
     if not isinstance(schema, dict):
         return schema
     result = {key: _as_written(value) for key, value in schema.items()}
+    # The types in ``units`` set these markers. "x-file" allows a data file instead of the value,
+    # and "x-unit" is the JSON type in which a quantity is written.
     if "x-file" in result:
         del result["x-file"]
         description = result.pop("description", None)

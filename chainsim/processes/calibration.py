@@ -128,7 +128,7 @@ class _Bench:
             sign_us=signature_us + trip_us // 4,  # a round trip sends twice and receives twice
             verify_us=check_us + trip_us // 4,
             execute_us=execute_us,
-            fsync_us=fsync_us * 2 // 3,
+            fsync_us=fsync_us * 2 // 3,  # a simulated fsync takes 1 to 2 times this, 1.5 on average
             one_way_us=trip_us // 2,
             signature_us=signature_us,
             check_us=check_us,

@@ -1,9 +1,11 @@
 """The state of the faults that buffer, drop, delay or corrupt single messages.
 
-The network consults these objects through each link's ``LinkRule``. ``clog``, ``mangle`` and
-``priorities`` are kinds of fault in a scenario. A *hold* is a ``mangle`` fault that keeps the
-matching messages back. ``counted`` tells ``skipping`` whether a fault is still making progress, so
-that its time must not be skipped as idle.
+The simulated network consults these objects for each message on an affected link. There are three
+kinds of fault. ``clog`` buffers all messages until it ends. ``priorities`` delays each receiver by
+its rank. ``mangle`` acts on the messages that match a filter; if it buffers them, it is a *hold*.
+
+The simulator skips idle time that merely repeats itself. The ``counted`` properties grow while a
+fault still treats messages differently by their count or by chance, which prevents such skipping.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from scenarios.support.rng import PPM
 Arrival = tuple[int, int, Any, Message, "Claims"]
 """A buffered message: (undelayed arrival time, event id, ``links.Target``, message, claims)."""
 Chooser = Callable[[int, int, Identity, Message], bool]
-"""Says whether a fault acts on a message, given its number among the matches and the time."""
+"""(number among the matches, time, identity, message) -> whether a fault acts on the message."""
 
 
 class Clogged:
@@ -37,8 +39,8 @@ class Clogged:
 
 
 class Holding(Clogged):
-    """The messages that a ``mangle`` fault holds until it ends, or until their receivers send one
-    of ``types`` in a later view."""
+    """The messages that a hold buffers. Each is released when the fault ends, or when its receiver
+    shows that it has left the message's view, by sending one of ``types`` in a later view."""
 
     __slots__ = ("_views", "types")
 
@@ -49,7 +51,7 @@ class Holding(Clogged):
         """By host index: the view of its last message of these types since the fault began."""
 
     def holds(self, receiver: int, message: Message) -> bool:
-        """Whether ``message`` must still wait for its receiver."""
+        """Whether ``message`` must stay buffered. ``slot()`` is its (view, sequence number)."""
         return self._views.get(receiver, 0) <= message.slot()[0]
 
     def released_by(self, sender: int, sent: Message) -> list[Arrival]:
@@ -65,7 +67,8 @@ class Holding(Clogged):
 
 
 class Claims(msgspec.Struct):
-    """Records which holds have selected one message, so that each decides on it only once."""
+    """Whether each hold has selected one message. A buffered message is checked against the holds
+    repeatedly, but each hold must count it and decide on it only once."""
 
     identity: Identity
     is_selected: dict[Holding, bool] = {}
@@ -100,7 +103,7 @@ class Ranks:
 
     @property
     def counted(self) -> int:
-        """The number of messages so far, up to the last count at which the ranks change."""
+        """The number of messages so far. It stops growing after the last change of ranks."""
         return min(self._seen, max(self._changes, default=0))
 
     def wait_us(self, receiver: int) -> int:
@@ -122,8 +125,9 @@ class Picker:
         self._choices: Final[dict[Identity, bool]] = {}
 
     def picks(self, now_us: int, identity: Identity, message: Message) -> bool:
-        """Whether the fault acts on a transmission. All those of one message are treated alike."""
+        """Whether the fault acts on a message. A retransmission gets the original's answer."""
         sender, receiver, key, era, occurrence = identity
+        # The high bits of ``era`` count retransmissions; without them, this is the first attempt.
         first = sender, receiver, key, era % (1 << ATTEMPT_SHIFT), occurrence
         if identity == first or first not in self._choices:
             self._count += 1
@@ -145,7 +149,7 @@ class Mangler:
 
     @property
     def counted(self) -> int:
-        """The number of matches so far whose fate depended on their number, or on a draw."""
+        """The number of matches so far. It stops growing once all matches are treated alike."""
         if self.picker is not None:
             return self.seen
         if self.action.nth is not None:
@@ -165,6 +169,7 @@ class Mangler:
         if action.field is not None and action.field not in message.__struct_fields__:
             return False
         self.seen += 1
+        # With ``PICKED``, the picker decides later which of the matches are affected.
         return action.nth in (None, PICKED, self.seen)
 
 

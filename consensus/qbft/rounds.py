@@ -4,6 +4,9 @@ A *round* (``view`` in the code) is one proposer's attempt to decide the block a
 *height*. If it takes too long, validators move to the next round, which has another proposer and
 twice the time, up to an optional *cap*. Each sends a ROUND-CHANGE with the block that it has
 prepared, so that a block which may have been decided is proposed again.
+
+Rule numbers refer to consensus/qbft/README.md. ``core.options`` select the rules in which
+implementations such as Besu differ. An *epoch* lasts until the validator set changes.
 """
 
 from __future__ import annotations
@@ -40,7 +43,7 @@ class Rounds:
         self.restarts_forwarding = True
         """Whether a new round restarts request forwarding; False only to replay an older run."""
         self.absent: set[NodeId] = set()
-        """The members that the chain passed over at their last turn as proposer."""
+        """The members whose last turn as proposer went by without a block from them."""
         self._expired: tuple[Sequence, View] | None = None
         """The height and round in which the timer last expired."""
 
@@ -87,10 +90,11 @@ class Rounds:
 
     @property
     def _is_skipped(self) -> bool:
-        """Whether this round gets no time, because its proposer is absent while the epoch ends.
+        """Whether to leave this round at once, because its proposer is ``absent``.
 
-        The last blocks of an epoch follow each other without a pause, so each of that proposer's
-        turns would cost a time-out. The chain shows who is absent, so the validators skip alike.
+        This applies only to the blocks that must fill up an epoch. They follow each other without a
+        pause, so each turn of a dead proposer would cost a time-out. All validators derive
+        ``absent`` from the chain, so they skip the same rounds.
         """
         core = self.core
         if not (
@@ -98,8 +102,8 @@ class Rounds:
         ):
             return False
         if len(self.absent) > core.committee.n - core.committee.quorum:
-            return False  # so many can't be down while blocks are decided: the network was at fault
-        # A replica that could not leave the round at once waits for the full time-out.
+            return False  # blocks were decided, so they can't all be down: the network was at fault
+        # Skip a round only once. If that didn't get the replica out of it, use the full time-out.
         return core.leader in self.absent and self._expired != (core.height, core.view)
 
     @property
@@ -116,8 +120,11 @@ class Rounds:
 
     @property
     def _is_ahead_at_cap(self) -> bool:
-        """Whether this replica must wait for a quorum to reach its round. Capped rounds are equally
-        long, so the others could never catch up with fewer than f+1 that kept going."""
+        """Whether this replica must stay in its round until a quorum has reached it.
+
+        Laggards normally catch up because later rounds last longer. At the cap, all rounds are
+        equally long, so they would never reach a replica that kept moving on.
+        """
         core, current = self.core, self.core.agreement.current
         if self.timeout_us != core.parameters.max_timeout_us:
             return False
@@ -130,7 +137,7 @@ class Rounds:
 
     @property
     def repeats(self) -> bool:
-        """Whether the round timer only restarts itself, until more ROUND-CHANGEs arrive."""
+        """Whether the round timer will merely restart until more ROUND-CHANGEs arrive."""
         return self.started_us is not None and self._is_ahead_at_cap
 
     def watch(self) -> None:
@@ -167,7 +174,7 @@ class Rounds:
 
     def begin_height(self, view: View) -> None:
         core = self.core
-        core.pool.release_selected()  # another block may have been decided than was accepted here
+        core.pool.release_selected()  # the requests of a block that lost must be proposed again
         if core.view != view:
             core.view = view
             core.milestone("new-view-entered", view, core.executed)
@@ -188,8 +195,8 @@ class Rounds:
         core.agreement.early.take()
 
     def _watch_requests(self) -> None:
-        """Restart the forwarding timer in a new round (rule 3). It stops while this replica is the
-        proposer, and the new proposer may lack the requests that are still unproposed."""
+        """Restart the timer that forwards waiting requests (rule 3). The new round's proposer may
+        lack them, and the timer was stopped if this replica was the proposer."""
         if self.restarts_forwarding and len(self.core.pool):
             self.core.requests.watch()
 

@@ -105,8 +105,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return self.committee.others(self.id)
 
     def sign(self, message: M, **changes: Any) -> M:
-        """Apply ``changes`` to ``message`` and sign it, bypassing the check against
-        equivocation."""
+        """Apply ``changes`` to ``message`` and sign it, even if that is an equivocation."""
         if changes:
             message = msgspec.structs.replace(message, **changes)
         return signed(message, self.signer)
@@ -117,7 +116,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
 
     def next_turn(self, view: View) -> View | None:
         """The first view from ``view`` on that the attacker leads; None if it has no turn within
-        one rotation. The block before a distant view is unknown, so its proposer is left out."""
+        one rotation. This ignores the last proposer, which is unknown for a distant view."""
         for later in range(view, view + self.committee.n):
             if self.protocol.turn_of(self.committee, later) == self.id:
                 return later
@@ -136,7 +135,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         for kind in self.protocol.votes:
             for member in self.options.members:
                 if kind is implied_vote and member == self.id:
-                    continue  # its proposal stands for that vote (rule 4)
+                    continue  # the leader's proposal counts as its PREPARE
                 head = (self.chain, honest.epoch, member)
                 vote = kind(*head, honest.view, honest.sequence, batch.digest)
                 messages.append(self.sign_for(vote))
@@ -149,7 +148,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return opens((self.chain, view_changes[0].epoch, self.id), view, view_changes, self.sign)
 
     def for_committee(self, committee: Committee) -> Attacker:
-        """A copy of this attacker for another committee, with the key listed there (rule 27)."""
+        """A copy of this attacker for another committee, with the key that is listed there."""
         keys = (self.signer,) if self.keys is None else self.keys()
         signer = _key_in(committee, self.id, keys) or keys[-1]
         return msgspec.structs.replace(self, committee=committee, signer=signer)

@@ -24,8 +24,8 @@ def successor_of(
     old: Genesis, last: Predecessor, validators: tuple[Seat, ...], party_keys: Mapping[str, bytes]
 ) -> Genesis:
     """Build the genesis of a new chain that continues from a retired chain's state ``last``.
-    ``party_keys`` replace parties' keys; an unknown id is registered as a party that only
-    validates."""
+    ``party_keys`` maps ids to new keys. An unknown id becomes a new party with the role
+    ``validator``."""
     entries = _entries(last)
 
     def every(kind: Kind[Value, *Parts]) -> tuple[Value, ...]:
@@ -85,6 +85,7 @@ def _inherited_state(genesis: Genesis) -> State:
     values = Entries((key, value) for key, value in inherited if key[0] != kinds.COMMITTEE)
     for party in genesis.parties:
         before = values.get((kinds.PARTY, party.id))
+        # For a replaced key, remember the name under which its request numbers were recorded.
         if before is not None and before.public_key != party.public_key:
             old_key = before.public_key.hex()
             del values[kinds.KEY, old_key]
@@ -93,6 +94,7 @@ def _inherited_state(genesis: Genesis) -> State:
             )
         values[kinds.PARTY, party.id] = replace(before or party, public_key=party.public_key)
         values[kinds.KEY, party.public_key.hex()] = party.id
+    # The new validators form epoch 0. Pending removals are kept only for those who are among them.
     members = genesis.committee.members
     values[kinds.CONFIGURATION] = values[kinds.COMMITTEE, "0"] = Configuration(
         epoch=0, members=members

@@ -1,7 +1,8 @@
 """A market's opening hours (``calendar.hours``) as periods of the simulator's virtual time.
 
-A simulated day may be *compressed* to less than 24 hours, and its opening hours shrink with it.
-Times on the *market's clock* are those of a full day.
+A simulated day may be *compressed* to less than 24 hours, and its opening hours shrink with it. If
+a day takes 24 virtual minutes, ``09:00-15:00`` lasts from its 9th to its 15th minute. Times on the
+*market's clock* are uncompressed, like 09:00; all others are virtual.
 """
 
 from __future__ import annotations
@@ -24,10 +25,11 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     text: str
     """The clock times, such as ``09:00-15:00``."""
     day_us: int
+    """The virtual length of a business day."""
     day_starts_us: tuple[int, ...] = ()
-    """The times at which the first days begin, as in ``DayGrid``."""
+    """The explicit start times of the first days. Later days follow every ``day_us``."""
     real_weeks: StoredWeeks | msgspec.UnsetType = msgspec.UNSET
-    """Set if weekends and holidays take virtual time."""
+    """The calendar of weekends and holidays, if they take virtual time instead of being skipped."""
 
     @property
     def clock_us(self) -> int:
@@ -48,7 +50,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         return opens_us, closes_us
 
     def of_day_at(self, at_us: int) -> tuple[int, int]:
-        """The opening and the close of the last business day that begins by a time."""
+        """The opening and the close of the latest business day that has begun at ``at_us``."""
         return self.of_day(self._days.number_at(at_us))
 
     def __contains__(self, at_us: int) -> bool:
@@ -58,16 +60,19 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     def close_after(self, at_us: int) -> int:
         """The first time after ``at_us`` at which the market closes."""
         number = self._days.number_at(at_us)
-        return self.of_day(number + (at_us >= self.of_day(number)[1]))[1]
+        _, close_us = self.of_day(number)
+        return close_us if at_us < close_us else self.of_day(number + 1)[1]
 
     def extended(self, close_us: int, extension_us: int = CLOCK_DAY_US) -> int:
-        """A close, postponed by some time on the market's clock, but at most until midnight."""
+        """Return the virtual time of the close at ``close_us`` if the hours are extended by
+        ``extension_us`` on the market's clock. They end at midnight at the latest."""
+        # A close at midnight belongs to the day before, hence the - 1.
         start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
         clock_us = min(self._times_us[1] + extension_us, CLOCK_DAY_US)
         return start_us + clock_us * length_us // CLOCK_DAY_US
 
     def extension_until(self, close_us: int, at_us: int) -> int:
-        """The shortest extension that postpones a close until ``at_us``; see ``extended``."""
+        """The inverse of ``extended``: the shortest extension that lasts until ``at_us``."""
         start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
         # The clock time of ``at_us``, rounded up so that the extension reaches it.
         clock_us = -((start_us - at_us) * CLOCK_DAY_US // length_us)
@@ -87,6 +92,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def _times_us(self) -> tuple[int, int]:
+        """The opening and the close on the market's clock, in microseconds since midnight."""
         return parse_hours(self.text)
 
     @lazy
@@ -102,7 +108,8 @@ def total_us(periods: Iterable[tuple[int, int]]) -> int:
 
 
 def placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
-    """Convert ascending offsets, which count only time within ``periods``, to virtual times."""
+    """Convert ascending offsets, which count only time within ``periods``, to virtual times.
+    With the periods (10, 20) and (50, 60), the offsets 3 and 12 become 13 and 52."""
     remaining, passed_us, until_us = iter(periods), 0, 0
     for offset_us in offsets_us:
         while offset_us >= passed_us:

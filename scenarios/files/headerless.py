@@ -1,6 +1,8 @@
 """Recognises a data file that lacks a header or separators, so that its error can say so.
 
-It judges by the form of the cells: whether each is a time, a number or text.
+Scenarios import tables from CSV files and spreadsheets. If that fails, these heuristics look for
+two common mistakes: a first row that is already data, and columns that are aligned by spaces. They
+judge by the form of the cells: whether each is a time, a number or text.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ _MOMENT: Final = re.compile(r"(\d{1,4}([-/.])\w{1,3}\2\d{2,4}\b|\d\d?:\d\d).*")
 _SAMPLED: Final = 20
 """The number of rows that are examined."""
 _SEPARATOR: Final = re.compile(r"[;\t|]|(?<!\d),|,(?!\d{3}(?!\d))")
-"""Matches a mark that may separate columns, unlike a comma between thousands."""
+"""Matches a semicolon, tab, bar or comma, except a comma between thousands, as in 1,000."""
 
 
 def kind_of(cell: Cell) -> str:
@@ -52,17 +54,17 @@ def numbered(row: SheetRow) -> list[str]:
 
 
 def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
-    """The widest sheet, if it begins with data; otherwise None."""
+    """Return the widest sheet if its first row is data instead of a header; otherwise None."""
     tables = (sheet for sheet in sheets if len(sheet.rows) > 1)
     sheet = max(
         tables, key=lambda sheet: min(len(row.cells) for row in sheet.rows[:2]), default=None
     )
-    if sheet is None or not sheet.rows[0].line:
+    if sheet is None or not sheet.rows[0].line:  # line 0 is a header that chainsim has added
         return None
     first, *others = (list(map(kind_of, row.cells)) for row in sheet.rows[:_SAMPLED])
     filled = [sum(cell != "" for cell in row.cells) for row in sheet.rows[:_SAMPLED]]
-    # The first row is data if it has more than text and a later row has the same form, unless it is
-    # as sparse as a title.
+    # The first row is data if it isn't all text, and a later row has the same kinds of cell. But a
+    # row that is at least half empty is taken for a title.
     is_preamble = 2 * filled[0] <= max(filled)
     return sheet if {*first} != {"text"} and first in others and not is_preamble else None
 
@@ -76,25 +78,27 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     lines = lines[: 10 * _SAMPLED]
     # Titles and totals may break the pattern, so most lines are enough.
     min_aligned = max(2, len(lines) * 4 // 5)
+    # A file in which nearly all lines have a separator is not of fixed width.
     if len(lines) - sum(bool(_SEPARATOR.search(line)) for line in lines) < max(1, len(lines) // 5):
         return
     gaps = Counter(place for line in lines for place in _gaps(line))
     if max(gaps.values(), default=0) < min_aligned and not _are_packed(lines):
         return
     has_header = not any(map(str.isdecimal, lines[0]))
-    message = "the file seems to have columns of fixed width" + " and no header" * (not has_header)
+    message = "the file seems to have columns of fixed width"
+    message += "" if has_header else " and no header"
     message += "; import it into a spreadsheet, and save it with a header as CSV or as a workbook"
     raise FileError(message, remedy=Remedy.STATED)
 
 
 def _are_packed(lines: list[str]) -> bool:
-    """Whether the lines are records of one length, whose words and numbers have no gaps between."""
+    """Whether all lines have the same length, and fields that touch, as in "20270329BANKA 100"."""
     has_one_length = len(lines) > 1 and len(set(map(len, lines))) == 1
     return has_one_length and all(re.search(r"\d{3}[A-Za-z]{3}.* ", line) for line in lines)
 
 
 def _gaps(line: str) -> Iterator[int]:
-    """Yield the places in a line that lie in a run of spaces between two texts."""
+    """Yield the positions in a line that are part of a gap of two or more spaces."""
     for gap in re.finditer(r"(?<=\S) {2,}(?=\S)", line):
         yield from range(*gap.span())
 

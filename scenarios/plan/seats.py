@@ -1,7 +1,8 @@
 """Predicts the validator sets of a run, for code that must know them before it starts.
 
-A *seat* is a place in the validator set. Faults change seats, and so do the *verbs* (scenario
-actions) ``admit``, ``expel`` and ``revoke``. A ``Register`` tracks seats and licences.
+A *seat* is a place in the validator set. Some faults add or remove validators, and so do the
+*verbs* (scenario actions) ``admit``, ``expel`` and ``revoke``. A ``Register`` models who has a seat
+or a licence. Entering the planned changes into it, one by one, gives each later validator set.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ def has_seat_verbs(scenario: Scenario) -> bool:
 def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
     """The register at the start, and its planned changes of licences and seats in order of time.
 
-    Without such verbs, only faults count, so that files of earlier releases stay valid.
+    If no verb changes seats, the genesis is not consulted. That keeps older scenario files valid.
     """
     if not has_seat_verbs(scenario):
         return Register(seat.id for seat in seats(scenario)), fault_changes(scenario)
@@ -43,11 +44,11 @@ def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]
 
 
 def register_for_faults(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
-    """The register and the changes that faults assume when they build a VALIDATOR_UPDATE.
+    """Like ``planned_register``, but for faults that build a VALIDATOR_UPDATE and need its signers.
 
-    If no verb changes seats, faults assume that every removal succeeds, and ignore revoked
-    licences. That decides who signs, so saved failing runs replay exactly only as long as it stays
-    so.
+    If no verb changes seats, this assumes that every removal succeeds, and ignores revoked
+    licences. Don't refine that: the signers would change, and saved failing runs would not replay
+    exactly.
     """
     updates = [
         change for change in fault_changes(scenario) if isinstance(change.body, ValidatorUpdate)

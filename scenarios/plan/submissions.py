@@ -1,7 +1,7 @@
 """Merges the transactions of all workloads and faults into one plan, ordered by time.
 
-A *submission* is a planned transaction with its time and sender. A run hands each to its sender's
-client when it is due.
+A *submission* (or *step*) is a planned transaction with its time and sender. A run hands each to
+its sender's client when it is due. Its ``ordering`` says which earlier steps it must wait for.
 """
 
 from __future__ import annotations
@@ -49,15 +49,17 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
     validators = genesis.committee.ids
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Script | Verbs):
+            # Members of a Byzantine coalition won't sign the removal of one of their own.
             plans[index] = (as_signed(scenario, step, validators) for step in plans[index])
     plans += membership_changes(scenario, keys), revocations(scenario, genesis)
+    # Later steps must wait for one that relaxes a limit on holders, since they may rely on it.
     merged = with_easings_announced(heapq.merge(*plans, key=_AT), genesis)
     for _, instant in groupby(merged, _AT):
         yield from sorted(instant, key=phase_of)
 
 
 def plan_of(scenario: Scenario) -> list[Submission]:
-    """A scenario's planned submissions, for a caller that reads them and runs nothing."""
+    """A scenario's planned submissions, for inspection only: it uses cheap stand-in keys."""
     keys = cheap_keys(scenario)
     return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
@@ -68,6 +70,7 @@ def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
     for step in steps:
         if step.priced_on and isinstance(proposal := body_of(step), DvpPropose):
             days[proposal] = step.priced_on
+            # If the buyer pays from its second account, the proposal differs; cover that one too.
             if step.fallback and isinstance(other := paid_by_fallback(step).body, DvpPropose):
                 days[other] = step.priced_on
     return days
@@ -83,7 +86,7 @@ def of_workload(
     is_scripted = isinstance(workload, Script)
     for submission in workload.submissions(context):
         path = intern(f"{name}.{submission.path}")
-        if scenario.ordered is False:
+        if scenario.ordered is False:  # most steps then don't wait, as in early releases
             usual = earlier_ordering(workload, submission, genesis.rules_version)
         ordering = usual if submission.ordering == "usual" else submission.ordering
         yield msgspec.structs.replace(
@@ -103,7 +106,7 @@ def workload_name(workloads: Sequence[Workload], index: int) -> str:
 
 
 LICENSOR = "pvara"
-"""The ledger role that sets licences (roles.csv)."""
+"""The ledger role of the regulator that licenses exchanges (role "vasp"); see roles.csv."""
 
 
 def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:

@@ -1,7 +1,8 @@
 """Derives ids from the names in a scenario, within the ledger's limit on their length.
 
-An id that fits is the plain concatenation of its parts. In any other, the end of a name gives way
-to a digest of the whole name, so that names with a common beginning keep different ids.
+An id is normally the plain concatenation of its parts, such as ``bank-a/cash``. If that is too
+long, the end of the name is replaced by a hash of the whole name, so that similar names stay
+distinct.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import Final
 MAX_ID_LENGTH: Final = 64
 """The maximum length of an id in a transaction (``nodes.ledger.values.bodies.Name``)."""
 _DIGEST_LENGTH: Final = 8
-"""The length of that digest, in base-32 characters."""
+"""The length of that hash, in base-32 characters."""
 
 
 def fitted_id(name: str, suffix: str, limit: int = MAX_ID_LENGTH) -> str:
@@ -27,7 +28,7 @@ def fitted_id(name: str, suffix: str, limit: int = MAX_ID_LENGTH) -> str:
         name, suffix = name + suffix, ""
     digest = b32encode(sha256(name.encode(errors="surrogatepass")).digest()).decode().lower()
     room = limit - len(suffix) - _DIGEST_LENGTH - 1
-    # An id has no two separators in a row.
+    # The ledger refuses an id with two separators in a row.
     beginning = name[: max(room, 0)].rstrip("._/+-")
     return (f"{beginning}-" if beginning else "") + digest[:_DIGEST_LENGTH] + suffix
 
@@ -41,8 +42,9 @@ def opening_ids(owner: str, opener: str, name: str) -> Iterator[str]:
     """Yield the ids with which ``opener`` can open accounts for ``owner`` during a run, in order of
     preference: ``OWNER/NAME``, ``OWNER/NAME-2``, and so on.
 
-    The ledger requires the whole id of the owner or the opener before the slash. If both are very
-    long, there are only a few ids, or none.
+    The ledger requires the full id of the owner or of the opener before the slash. If the owner's
+    id leaves too little room, the opener's is used. If that does too, the ids are ``OWNER/1``,
+    ``OWNER/2`` and so on, for as long as they fit.
     """
     room = MAX_ID_LENGTH - len(owner) - 1
     openers_room = MAX_ID_LENGTH - len(opener) - 1

@@ -1,8 +1,8 @@
 """Parses and formats the quantities of scenario files exactly, without floats.
 
-Each unit type is an ``int`` (or ``str``) to the type checker, and carries in ``msgspec.Meta``
-the name of the ``Unit`` that reads it from a file and writes it back. The loader looks that
-name up in ``UNITS``; the JSON Schema shows what is written, not what is kept.
+Each type at the end of this module, such as ``Duration``, is a plain ``int`` or ``str`` whose
+``msgspec.Meta`` names a ``Unit``. The loader looks that name up in ``UNITS``, to turn "2s" into
+2000000 and back. The JSON Schema describes the written form.
 
 The docstring of each type, at the end of this module, says how a file writes it. Durations and
 times are kept in microseconds, rates in events per hour, bandwidths in bits per second, and
@@ -28,7 +28,7 @@ from scenarios.values.exact import EXACT, NUMBER, number_and_unit, scaled_intege
 from scenarios.values.exact import UnitError as UnitError  # noqa: PLC0414
 from scenarios.values.money import MONEY_WANTED, parse_amount, show_amount
 
-if not TYPE_CHECKING:  # Earlier releases had the names of ``money`` here.
+if not TYPE_CHECKING:  # The names in ``money`` can be imported from here too, for compatibility.
     __getattr__ = forward_attributes("scenarios.values", "money")
 
 PPM: Final = 1_000_000
@@ -84,9 +84,8 @@ class Unit(msgspec.Struct, frozen=True):
 
 
 def _require_readable(shown: str) -> None:
-    """Raise ``UnitError`` if ``shown``, the text that a saved scenario would have for a value,
-    could not be loaded again. It may use a finer unit than the user did, and so too large a
-    number."""
+    """Raise ``UnitError`` if a formatted value is too large to be loaded again. A saved scenario
+    may write it in a finer unit than the user did, and so with a larger number."""
     scaled_integer(Decimal(shown.rstrip(ascii_letters + "/")), 1, "one")
 
 
@@ -152,7 +151,7 @@ def parse_moment(
         return None
     text = str(value).strip()
     if re.fullmatch(_DATE, text):
-        if not opening:  # as an end, it might or might not include that day
+        if not opening:  # a bare date is ambiguous: an end time might include that day or not
             raise UnitError(f"expected a clock time with the date, like {text}T00:00:00")
         text = f"{text} {opening}"
     elif first_day and is_bare_clock(text):
@@ -178,8 +177,7 @@ def parse_start(value: Any) -> datetime.datetime | None:
 def show_duration(value_us: int) -> str:
     """The shortest exact text: ``show_duration(1_500_000) == "1500ms"``."""
     for unit in ("h", "m", "s", "ms"):
-        # 90 s is friendlier than 1.5 m, and 120 s is what people write; hours and minutes
-        # appear only when round and long.
+        # Hours and minutes are used only from 10 on: people write "120s" rather than "2m".
         size = _DURATION_US[unit]
         if value_us and value_us % size == 0 and (unit in ("s", "ms") or value_us >= 10 * size):
             return f"{value_us // size}{unit}"
@@ -318,7 +316,8 @@ def parse_factor(value: Any) -> int:
 
 
 LOWEST_YIELD_FRACTION: Final = Decimal("-0.02")
-"""Nominal yields have stayed above -2 %, so a lower number is a percentage, not a fraction."""
+"""A yield at or below this is certainly in percent. As a fraction, it would be -2 % or less, which
+nominal yields have never reached."""
 
 _PERCENT_WANTED: Final = 'a percentage, like 8.5 or "8.5%"'
 
@@ -384,7 +383,7 @@ _QUANTITY_WANTED: Final = 'a quantity with its unit, like "400 oz", or an intege
 
 
 def _parse_quantity(value: Any) -> int:
-    if type(value) is not int:  # The loader has converted a text.
+    if type(value) is not int:  # The loader has already converted a text such as "400 oz".
         raise UnitError(f"expected {_QUANTITY_WANTED}")
     return value
 

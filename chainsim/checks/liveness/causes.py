@@ -1,8 +1,9 @@
 """Finds the cause of a stall (an overlong wait for progress), and the setting that bears on it.
 
-Each rule of ``Causes`` looks for one cause in the state of the cluster, and the first that applies
-wins. A fault is no cause merely because it was active. If no rule applies, the cause is unknown. A
-wait is *overdue* if it exceeds the *progress bound*, the time that a correct protocol may need.
+Each rule of ``Causes`` looks for one cause in the state of the cluster, and returns None if it
+doesn't apply. The first that applies wins; if none does, the cause is unknown. A fault is not
+blamed merely because it was active. A wait is *overdue* if it exceeds the *progress bound*, the
+time that a correct protocol may need. A fault *impairs* a node or link if it slows or disturbs it.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ ABSENCES: Final = {
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
+"""Each reason why a validator can't help a quorum -> the words for it."""
 LEADERS: Final = "consensus.leaders"
 NO_OTHER_LEADER: Final = "no other validator could lead"
 VIEW_CAP: Final = "consensus.max_view_timeout"
@@ -65,7 +67,7 @@ class Wait(NamedTuple):
     attempts: int = 0
     """The number of views or terms that have begun without deciding a block."""
     restarts: int | None = None
-    """The restarts of the validator's state transfer; None if it has none."""
+    """How often the validator's state transfer has restarted; None if it is not in one."""
 
     @property
     def recent_us(self) -> int:
@@ -109,6 +111,7 @@ class Cause(NamedTuple):
 
 
 UNKNOWN: Final = Cause("unknown", "The trace establishes no cause")
+# Two wordings for an overdue wait without a cause; the second is for ``OpaqueCauses``.
 UNEXPLAINED: Final = Cause(
     "unknown",
     "The cause is unknown: no fault or delay explains it, so suspect the protocol or its settings",
@@ -136,7 +139,7 @@ class Causes:
             return self._no_quorum(wait) or Cause("loss", "links lost all messages", "network.loss")
         if censorship := self._censorship(wait):
             return censorship
-        if wait.node in self._context.honest:
+        if wait.node in self._context.honest:  # a validator waits, not a client
             rules = [self._restarts]
             delays = [self._overload]
         else:
@@ -201,6 +204,8 @@ class Causes:
         return absent
 
     def _censorship(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if more than f validators, or all possible leaders, censor a
+        request."""
         censors = self._cluster.censors_of(wait.node, wait.number)
         if not (censors and self._connectivity.may_decide()):
             return None
@@ -215,7 +220,8 @@ class Causes:
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
         committee, absent = self._connectivity.committee, self._absent()
-        # A Byzantine validator may vote, so it is named only if the others leave a quorum.
+        # A Byzantine validator may still vote, so blame it only if the other absences don't
+        # suffice.
         unable = {node: why for node, why in absent.items() if why != "byzantine"}
         if committee.n - len(unable) < committee.quorum:
             absent = unable
@@ -246,6 +252,7 @@ class Causes:
         return Cause(name, f"{_absences(absent)}, and {NO_OTHER_LEADER}", LEADERS, faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if the client has no working connection to a quorum."""
         connectivity, quorums = self._connectivity, self._connectivity.quorums()
         is_served = any(
             connectivity.connected_since(wait.node, quorum) is not None for quorum in quorums
@@ -282,6 +289,7 @@ class Causes:
     def _grown_timer(self, wait: Wait) -> Cause | None:
         """Blame a long wait on a time-out that failed views had doubled, if that explains it."""
         grown_us = self._grown_us(wait)
+        # The time-out must have grown, and must account for over a third of the wait.
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
         if overload := self._overload(wait):  # the views failed for this reason
@@ -297,11 +305,13 @@ class Causes:
         return min(self._allowed_us(wait), actual_us)
 
     def _allowed_us(self, wait: Wait) -> int:
+        """The longest time-out that the protocol's rules allow after the views that have failed."""
         return self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
 
     def _short_timeout(self, wait: Wait) -> Cause | None:
         """The cause of a wait if links or disks are too slow for the leader's time-out."""
         cluster, timeout = self._cluster, self._timeout
+        # After repeated attempts, a doubling time-out is too short only if its cap is.
         if cap_us := self._context.conduct.max_timeout_us:
             is_shared = cap_us == self._context.parameters.max_view_timeout_us
             setting = VIEW_CAP if is_shared else ROUND_CAP
@@ -356,7 +366,7 @@ class Causes:
         return 2 * self._cluster.filled_us > wait.since_us + wait.now_us
 
     def _build_limit(self, wait: Wait) -> Cause | None:
-        """The cause of a wait if no block can hold a transaction, which no bound allows for."""
+        """The cause of a wait if a proposer has no time to put even one transaction in a block."""
         if self._context.conduct.block_txs(1, self._context.cpu_us):
             return None
         clause = "one transaction takes longer than a proposer may spend on a block"
@@ -388,6 +398,7 @@ class Causes:
         return Cause("loss", clause, "network.loss", self._impairments())
 
     def _restarts(self, wait: Wait) -> Cause | None:
+        """The cause of a validator's wait if its state transfer has had to start again."""
         if not wait.restarts:
             return None
         clause = f"the chain moved on faster than {wait.node} could fetch a state"
@@ -398,6 +409,7 @@ class Causes:
         return Cause("transfer-restarts", clause, "consensus.limits.backlog_kept")
 
     def _slow_pace(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if the block interval alone is at least half of it."""
         waited_us = wait.now_us - wait.since_us
         interval_us = self._context.parameters.block_interval_us
         if 2 * interval_us >= waited_us:

@@ -25,8 +25,8 @@ class OpenRequests:
     ) -> None:
         self._parties: Final = parties
         self.entry_nodes: Final = ChainMap({}, entry_nodes)
-        """The entry nodes on which each client's wait depends. These are the party's usual ones,
-        unless its oldest open request, the only one with a deadline, names another."""
+        """Client -> the entry nodes that its oldest open request depends on. The checks time only
+        that request. The first map overrides the usual nodes if the request names its own."""
         self.via: Final[dict[tuple[NodeId, int], NodeId]] = {}
         """(client, request number) -> entry node, for the open requests that name one."""
         self.sent: Final[dict[NodeId, dict[int, int]]] = {}
@@ -34,8 +34,11 @@ class OpenRequests:
         self._unsent: Counter[NodeId] = Counter()
         """How many requests each client has been offered and has not submitted yet."""
         self._oldest_since: dict[NodeId, int] = {}
+        """Client -> the time at which its oldest open request became the oldest."""
         self._unordered: dict[tuple[str, int], Submitted] = {}
+        """(party, request number) -> a submitted request that no block contains yet."""
         self._served_us: dict[str, int] = {}
+        """Party -> the last time at which a block contained one of its requests."""
         self.ordered_us = 0
         """When a block last contained a request of an honest client."""
         self.changed_us = 0
@@ -43,8 +46,8 @@ class OpenRequests:
         self.finals = 0
         """The number of requests that have become final."""
         self.excess_copies = 0
-        """The number of ordered requests that no client was waiting for, minus the number of
-        awaited ones. It is positive if blocks mostly repeat earlier requests."""
+        """The number of requests in blocks that no client was waiting for, minus the number that
+        one was. It is positive if blocks mostly repeat earlier requests."""
 
     def offered(self, record: Offered) -> None:
         if record.node in self._parties:

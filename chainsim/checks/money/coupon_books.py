@@ -1,8 +1,10 @@
-"""Computes who is entitled to each coupon, for the audit (nodes/ledger/README.md, "Coupons").
+"""Computes who is entitled to each coupon, for the *audit* that independently checks the ledger.
 
 A coupon goes to the accounts that hold the bond on its *record date*. If a sale was due by then but
 settles later, the buyer has a *market claim*: the seller must pass the coupon on. ``Cum`` ("cum
-coupon") is the first coupon that a deal's buyer gets.
+coupon") is the first coupon that a trade's buyer gets. The rules are in nodes/ledger/README.md,
+"Coupons". A coupon is paid out over several transactions, in the order of account ids, so it may
+already have reached one side of a trade (``has_paid``) and not the other.
 
 Functions that take an ``AuditStep`` note in it the balance changes that the transaction's receipt
 must have, and yield *objections*: reasons why the ledger should have refused the transaction.
@@ -60,7 +62,8 @@ def unpaid(books: Books, security: Security, coupon: DueCoupon) -> Iterator[tupl
 def unpromised(
     books: Books, security: Security, coupon: DueCoupon, seller: str, ended: tuple[str, ...] = ()
 ) -> int:
-    """The coupon due to ``seller``, less the part that its unsettled trades owe to buyers."""
+    """The coupon due to ``seller``, less what its unsettled trades owe to buyers. Trades whose ids
+    are in ``ended`` don't count."""
     return owed(books, security, coupon, seller) - sum(
         trade.claims.get(coupon.number, 0)
         for trade in books.claiming.values()
@@ -74,14 +77,15 @@ def includes(
 ) -> bool:
     """Whether the buyer of securities that are due for delivery on ``due`` gets ``coupon``.
 
-    ``cum`` decides if it is binding. Otherwise the buyer gets the coupon if ``due`` is None or no
-    later than the record date. It also does if ``due`` was made a holiday after genesis, directly
-    follows the record date, and lies within the coupon's period.
+    ``cum`` decides if it ``binds``, which it does except under old ledger rules. Otherwise the
+    buyer gets the coupon if ``due`` is None or no later than the record date.
     """
     if cum is not None and cum.binds:
         return coupon.number >= cum.first
     if due is None or due <= coupon.recorded:
         return True
+    # A holiday that was declared later can move the record date to just before ``due``. The buyer
+    # keeps the coupon then, provided that ``due`` lies within the coupon's period.
     reopens = terms.business_day(coupon.recorded, 1, books.closed)
     is_added = due in books.closed.holidays and due not in books.genesis.holidays
     return is_added and due < min(reopens, terms.periods(security.terms)[coupon.number])
@@ -106,7 +110,8 @@ def record_due(books: Books, security: Security, today: date, first_payment: dat
 
 
 def record(books: Books, security: Security, number: int, day: date, with_claims: bool) -> None:
-    """Snapshot holdings, freezes and pending trades' claims for a coupon on its record ``day``."""
+    """Snapshot the holdings and freezes for a coupon on its record ``day``. ``with_claims`` also
+    notes the market claims of the trades that are pending."""
     id_ = security.terms.id
     held = {account: books.held(account, id_) for account in security.holders}
     orders = {
@@ -147,7 +152,7 @@ def _adjust(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> No
 
 
 def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: str) -> int:
-    """The part of an account's coupon that is frozen because its bonds were on the record date."""
+    """The part of an account's coupon that is frozen, since it is earned by frozen bonds."""
     orders = coupon.orders.get(account)
     if not orders:
         return 0
@@ -159,12 +164,14 @@ def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: st
 def _attached(
     step: AuditStep, security: Security, coupon: DueCoupon, account: str, quantity: int
 ) -> tuple[int, int]:
-    """Return the coupon earned by ``quantity`` bonds, and how much the account can pass on."""
+    """Return the coupon that goes with ``quantity`` of an account's bonds, and the entitlement that
+    the account has available to pass on."""
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
     available = unpromised(books, security, coupon, account, step.released)
     if books.rules.seizures_move_claims:
+        # Bonds that arrived after the record date carry a coupon too, through a market claim.
         amount += earned(security, coupon, quantity - held)
         if books.is_issuers(security, account):
             available = coupon.claims.get(account, 0)
@@ -190,7 +197,7 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
 
 
 def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
-    """Describe a trade as its parties meant it: with the coupons of the day it was priced for."""
+    """Describe a trade's delivery, with the coupons due as of the day for which it was priced."""
     price_day = trade.priced_on or trade.due
     due = price_day or trade.accepted_on or books.genesis.first_business_day
     cum = books.cum(security.terms, due)
@@ -203,8 +210,11 @@ def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
 
 
 def pass_on(step: AuditStep, trade: Trade) -> Objections:
-    """Expect a settling trade's coupons to pass to the buyer: as an entitlement, or in cash if
-    either side was paid already or the seller's unfrozen entitlement is too small."""
+    """Expect a settling trade's coupons to pass from the seller to the buyer.
+
+    Normally the entitlement moves. The seller pays cash instead if either side has already been
+    paid the coupon, and for any part that its unfrozen entitlement can't cover.
+    """
     books, quantity = step.books, trade.delivery.amount.amount
     seller, buyer = trade.delivery.source, trade.delivery.target
     if trade.series in books.genesis.currencies:
@@ -212,7 +222,7 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
     security = books.security(trade.series)
     step.deliveries.append(_delivery(books, security, trade))
     for coupon in claimed(books, trade):
-        books.counts["claims"] += step.succeeded
+        books.counts["claims"] += int(step.succeeded)
         if coupon.number in trade.claims:
             amount = available = trade.claims[coupon.number]
         elif coupon.has_paid(seller):
@@ -257,7 +267,7 @@ def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objec
     for coupon in security.coupons.values():
         if includes(step.books, security, coupon, issue.due, issue.cum):
             amount = earned(security, coupon, issue.face)
-            step.books.counts["claims"] += step.succeeded
+            step.books.counts["claims"] += int(step.succeeded)
             if coupon.has_paid(buyer):
                 yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, amount)
                 step.post(issuer, currency, -amount)

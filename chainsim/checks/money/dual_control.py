@@ -4,8 +4,8 @@ For example, if the central bank alone could replace the ministry's key, it coul
 both. A party *brings in* a key if it registers or recovers it for an authority, and from then on it
 counts as *controlling* that authority's signature. The keys of genesis count as independent.
 
-The check ``authority`` uses this to test the purpose of dual control. So this module knows nothing
-of who may register or recover a key; it only follows who signed for each.
+The check ``authority`` uses this to test that dual control really takes two parties. It ignores
+whether the ledger's rules allowed a key to be registered, and follows only who signed for it.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ class Control(NamedTuple):
 
     parties: frozenset[str]
     under_old_rules: frozenset[str] = frozenset()
-    """The subset of ``parties`` that gained control under earlier ledger rules, which allowed
-    it."""
+    """Those of ``parties`` that gained control under an older version of the ledger's rules, in
+    which one authority alone could register or recover a key."""
 
 
 class SoleControl(NamedTuple):
@@ -43,7 +43,7 @@ class KeyOrigins:
 
     def __init__(self) -> None:
         self._current: Final[dict[str, Control]] = {}
-        """Authority -> who controls its present key. A missing authority is in sole control."""
+        """Authority -> who controls its present key. There is no entry if only it does."""
         self._own_keys: Final[set[tuple[str, bytes]]] = set()
         """The (authority, key) pairs over which no other party has had control."""
 
@@ -72,10 +72,11 @@ class KeyOrigins:
                     self._own_keys.add((step.sender, key))
 
     def _bring_in(self, step: AuditStep, owner: str, key: bytes) -> None:
+        """Note who controls ``owner`` now that the transaction's signers have given it ``key``."""
         books = step.books
         control = self._shared(_signing_authorities(step) or [step.sender])
         is_first_key = any(p.id == owner and p.public_key == key for p in books.genesis.parties)
-        # Giving an authority its own key back gains the sender nothing.
+        # The owner is independent if it gets its own key back, or if independent signers agreed.
         if is_first_key or (owner, key) in self._own_keys or not control.parties:
             self._own_keys.add((owner, key))
             self._current.pop(owner, None)

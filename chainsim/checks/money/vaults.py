@@ -1,12 +1,14 @@
-"""The audit's rules for commodity tokens, such as gold; they belong to the check ``securities``.
+"""Audits the transactions on commodity tokens, such as gold, for the check ``securities``.
 
-One vault keeps the stock behind a token (a *series*), and co-signs each withdrawal. Its
-*attestation* lists the bars, and must cover all tokens. Its *report* states a count of the stock,
-which may fall short. Withdrawals after that count are deducted, and an earlier count never replaces
-a later one.
+The *audit* repeats each transaction on its own ``Books``, independently of the ledger's code.
+
+One vault keeps the stock behind a token (a *series*), and co-signs each withdrawal. It states that
+stock in two ways. An *attestation* lists the bars, and must cover all tokens. A *report* gives only
+a total, which may fall short. ``Security.metal`` is the stock that the books assume.
 
 Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
-ledger should have refused it), and updates the audit's own books if the transaction succeeded.
+ledger should have refused it), and updates the books if the transaction succeeded. ``step.post``
+and ``step.results`` note the balance changes and values that the ledger's receipt must show.
 """
 
 from __future__ import annotations
@@ -111,7 +113,7 @@ def _withdraw_metal(step: AuditStep, body: CommodityRedeem) -> Objections:
     if step.succeeded:
         security.metal -= body.amount
         step.results["fine_units"] = Amount(security.metal, body.series)
-        if step.books.rules.vault_reports:
+        if step.books.rules.vault_reports:  # older ledger rules don't total the withdrawals
             security.withdrawn += body.amount
             step.results["redeemed"] = Amount(security.withdrawn, body.series)
 

@@ -2,11 +2,14 @@
 
 Each ``may_…`` function judges one step of an honest validator against ``Facts``, the known state of
 the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule numbers
-(3 to 5, 12, 24 and 32) refer to consensus/pbft/README.md.
+refer to consensus/pbft/README.md.
 
 Q is the size of a quorum, h the last stable checkpoint, and L the window of sequence numbers above
-it. An ``era`` describes one epoch's validator set. A validator's ``place`` is (epoch, view, whether
-the view is active), or None while it is unknown after a restart.
+it. An *epoch* lasts until the validator set changes, and an ``era`` describes its validators. A
+validator's ``place`` is (epoch, view, whether the view is active), or None while it is unknown
+after a restart; ``left`` is the highest (epoch, view) for which it has sent a VIEW-CHANGE. A
+*statement* is a vote's content, and is ``justified`` once the validator has taken the step that
+permits it.
 """
 
 from __future__ import annotations
@@ -73,8 +76,8 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     known = node.accepted.get((era.epoch, view, sequence))
     if known is not None and known != digest:
         return f"rule 3: accepted a second digest at ({view}, {sequence})"
-    orders = node.prescribed.get(here, ())
-    if orders and not any(_follows(order, sequence, digest) for order in orders):
+    reproposals = node.prescribed.get(here, ())
+    if reproposals and not any(_follows(digests, sequence, digest) for digests in reproposals):
         return f"rule 15: accepted a digest at {sequence} that NEW-VIEW {view} lacks"
     primary = era.primary(view)
     if node.name == primary:
@@ -84,9 +87,9 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     return ""
 
 
-def _follows(order: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:
+def _follows(digests: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:
     """Whether a NEW-VIEW's re-proposals allow ``digest`` at ``sequence``, or end before it."""
-    return sequence > max(order, default=0) or digest in order.get(sequence, ())
+    return sequence > max(digests, default=0) or digest in digests.get(sequence, ())
 
 
 def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
@@ -120,8 +123,8 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
 
 
 def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
-    """Rules 4, 5, 9, 12 and 24: a vote must follow from its signer's steps, be for no view that the
-    signer has left, and match ``known``, the digest signed earlier for that slot."""
+    """Rules 4, 5, 9, 12 and 24: a vote must be justified, and not be for a view that its signer has
+    left. It must also match ``known``, the digest that was signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
     if known is not None and known != digest:
         return f"rule 24: signed a second {kind} at ({view}, {sequence})"

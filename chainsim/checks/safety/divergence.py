@@ -28,8 +28,8 @@ Show = Callable[[int, str], str]
 
 
 def difference(record: AtHeight, first: AtHeight, show: Show) -> Words:
-    """Describe the difference between two executions of one batch. Return an empty string if the
-    records don't show it, or are of different batches."""
+    """Describe how ``record`` differs from ``first``, another validator's execution of the same
+    batch. Return "" if the records show no difference, or are of different batches."""
     if type(record) is not Executed or type(first) is not Executed:
         return ""
     if record.batch_digest != first.batch_digest or not (record.block and first.block):
@@ -39,8 +39,8 @@ def difference(record: AtHeight, first: AtHeight, show: Show) -> Words:
 
 
 def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
-    """Extend a finding about diverged states with a balance that differs between two validators.
-    The trace holds no state, so this compares their final ledgers at equal height."""
+    """Add a differing balance to a finding that says ``EQUAL_RECEIPTS``; return others unchanged.
+    The trace holds no state, so this compares the validators' final ledgers at equal height."""
     own = end.ledgers.get(finding.node)
     if own is None or finding.text is None or EQUAL_RECEIPTS.template not in finding.text.templates:
         return finding
@@ -48,10 +48,10 @@ def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
         if other is own or other.height != own.height:
             continue
         if keys := [key for key, _ in own.balances.items() ^ other.balances.items()]:
-            key = min(keys)
-            ours, theirs = (show(ledger.balances.get(key, 0), key[1]) for ledger in (own, other))
+            account, asset, partition = key = min(keys)
+            ours, theirs = (show(ledger.balances.get(key, 0), asset) for ledger in (own, other))
             held = f"{ours} where {node} has {theirs}"
-            more = f"; at height {own.height}, the {key[2]} balance of {key[0]} is {held}"
+            more = f"; at height {own.height}, the {partition} balance of {account} is {held}"
             return replace(finding, what=finding.what + more, text=finding.text + more)
     return finding
 
@@ -88,14 +88,14 @@ def _shown(field: str, value: Any, show: Show) -> str:
     if value is None:
         return "none"
     if isinstance(value, Posting):
-        change = "+" * (value.delta >= 0) + show(value.delta, value.asset)
+        change = ("+" if value.delta >= 0 else "") + show(value.delta, value.asset)
         return f"[{value.account} {value.partition} {change}]"
     return show(value[1], value[0]) if field == "minted" else repr(value)
 
 
 def apart_from(diverged: Collection[NodeId]) -> str:
-    """A clause that exempts the validators which the fault ``diverge`` has made miscalculate; empty
-    if there are none."""
+    """A clause for a passed check's summary, which names the validators that the fault ``diverge``
+    made miscalculate on purpose. It is empty if there are none."""
     if not diverged:
         return ""
     return f", apart from the diverged blocks of {names(sorted(diverged))}"

@@ -21,9 +21,8 @@ from consensus.types import Digest, NodeId, Sequence, View
 class Quorums(Rules):
     """Reports each stable checkpoint that lacks a quorum of votes.
 
-    Byzantine validators count as voters. So do crashed ones at a checkpoint, because their proof
-    can hold a vote that they wrote but never sent. A lone member has no peer to send to, so it
-    votes for a checkpoint by taking it as stable.
+    The count is generous, so that a report is always a real bug. Byzantine validators count as
+    voters. So do validators that have crashed, which may have stored a vote and never sent it.
     """
 
     def __init__(self, check: Check) -> None:
@@ -55,6 +54,7 @@ class Quorums(Rules):
         self._voters.setdefault(key, set()).add(record.node)
 
     def _on_stable(self, record: Reached) -> None:
+        # A committee of one sends no votes, so the trace has none; supply its vote here.
         if self._epochs.at(record.sequence).ids == (record.node,):
             self._voters[record.sequence, Checkpoint.TYPE, 0, record.digest] = {record.node}
         self._judge(record, "took a checkpoint as stable", Checkpoint.TYPE, 0, self._crashed)

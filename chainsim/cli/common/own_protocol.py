@@ -1,7 +1,8 @@
 """Supports a user's own code in a command: its import path, and messages for its exceptions.
 
-A scenario can name the user's own protocol, Byzantine *behaviour* or *check*. When a command ends
-in an exception, this module works out whether that code is to blame.
+A scenario can name the user's own Python code: a consensus protocol, a Byzantine behaviour, or a
+check of the run. When a command ends in an exception, this module works out whether that code is to
+blame. The context variables below hold the state of the current command.
 """
 
 from __future__ import annotations
@@ -29,13 +30,15 @@ LOADED: Final[ContextVar[UsersCode]] = ContextVar("code")
 """The user's code in the scenario that the command loaded last, as name -> kind."""
 
 COMMAND: Final[ContextVar[str | None]] = ContextVar("command", default=None)
-"""The value of ``--exec``."""
+"""The value of ``--exec``: the command line that starts a protocol in another process."""
 
 PREFIX: Final[ContextVar[str]] = ContextVar("prefix", default="")
-"""The assignment of ``PYTHONHASHSEED`` that suggested commands need for a loaded protocol."""
+"""``PYTHONHASHSEED=N``, if the loaded protocol needs a fixed hash seed to repeat a run. It is put
+before the commands that chainsim suggests to the user."""
 
 MAY_RESTART: Final[ContextVar[bool]] = ContextVar("may_restart", default=False)
-"""Whether the process was started for this command alone, and so may be replaced."""
+"""Whether the command may restart Python to fix the hash seed. That is safe only if the process was
+started for this command alone."""
 
 
 def allow_local_imports() -> None:
@@ -83,7 +86,8 @@ def error_message(error: Exception) -> str:
 
 
 def name_running_code() -> None:
-    """Print the user's line that a signal has interrupted, if any, since it may be blocked."""
+    """On a signal such as Ctrl-C, print which line of the user's code was running, if any. This
+    shows where a protocol hangs."""
     if code := LOADED.get({}):
         # The signal may also have interrupted this import, or a write to sys.stderr.
         with suppress(ImportError, OSError):

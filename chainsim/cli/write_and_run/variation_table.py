@@ -69,11 +69,13 @@ from scenarios.tables.metrics import (
     WHOLE_RUN_RATES,
 )
 
-# In this module, ``rows`` are all runs, and ``groups`` holds one list of runs (one per seed) for
-# each combination of settings. ``settings`` are the table's left columns, and ``figures`` the rest.
+# ``--vary`` runs a scenario under several settings, and perhaps several seeds. In this module,
+# ``rows`` are all runs, and ``groups`` holds one list of runs (one per seed) for each combination
+# of settings, or ``point``. ``settings`` are the table's left columns, ``figures`` the rest, and
+# ``extra`` any columns that the caller adds.
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
-"""The verdicts that replace ``holds`` if money came to harm."""
+"""Kind of harm -> the verdict that replaces ``holds``, such as "money late"."""
 VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
 """All verdicts, from best to worst."""
 MONEY: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
@@ -105,10 +107,11 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
     "signed": _per_block(lambda row: row.signatures),
     "checked": _per_block(lambda row: row.verifications),
 }
-"""The columns of costs, in tenths."""
+"""Column heading -> the function that gives a run's cost, in tenths of the column's unit."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 KEEPS_UP: Final = "keeps up"
-"""The name of the column that says whether the network keeps up, or else what limits it."""
+"""The name of the column that says whether the network keeps up with the load, or what limits
+it."""
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
     *(ESCAPED, OVERNIGHT, DELAY, HELD_UP, *URGENT_FIGURES),
@@ -155,26 +158,26 @@ def _result(trial: Trial) -> str:
     return "misses" if trial.failure else "passes"
 
 
-def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()) -> Table:
+def brief_table(rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn] = ()) -> Table:
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
-    settings, figures = _columns(rows, width, further)
+    settings, figures = _columns(rows, width, extra)
     ranked = [column for name in BRIEF for column in figures if column.name == name]
-    shown = _leading(settings, ranked, width)
+    shown = _that_fit(settings, ranked, width)
     return _table(settings, [column for column in figures if column in shown])
 
 
 def tables(
-    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()
+    rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn] = ()
 ) -> Iterator[Table]:
     """Splits the result columns into as many tables as are needed to fit ``width``."""
-    return _split(*_columns(rows, width, further), width)
+    return _split(*_columns(rows, width, extra), width)
 
 
 def load_tables(
-    rows: Sequence[RunRow], width: int, further: Sequence[ResultColumn], *, is_brief: bool
+    rows: Sequence[RunRow], width: int, extra: Sequence[ResultColumn], *, is_brief: bool
 ) -> Iterator[Table]:
-    """The tables of a test with ``--rate``. The first has only the figures of the load, and the
-    brief form has no second. In a capacity search, ``further`` replaces the column "keeps up"."""
+    """The tables of a load test (``--rate``): one with throughput and latency and, unless
+    ``is_brief``, one with the other figures. Any ``extra`` columns replace "keeps up"."""
     groups = list(by_point(rows).values())
     settings, others = _columns(rows, width, ())
     paths = (parse_setting(setting).path for setting in rows[0].point)
@@ -185,7 +188,7 @@ def load_tables(
     loads = [[run.load for run in runs if run.load] for runs in groups]
     offered = (rate(group[0].offered_per_hour) if group else "-" for group in loads)
     settings.append(("offered", *offered))
-    main = [*further, _served(groups)]
+    main = [*extra, _served(groups)]
     for heading, name in LOAD_PERCENTILES.items():
         main.append(ResultColumn(heading, _medians(name, groups)))
     refused = [max((load.refused for load in group), default=0) for group in loads]
@@ -193,7 +196,7 @@ def load_tables(
         main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
         main.append(ResultColumn("verdict", [_verdict(runs) for runs in groups]))
-    if not further:
+    if not extra:
         main.append(_keeps_up(groups)._replace(is_left_aligned=True))
     yield from _split(settings, main, width)
     if not is_brief:
@@ -205,12 +208,14 @@ def load_tables(
 
 def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
     while figures:
-        leading = _leading(settings, figures, width)
+        leading = _that_fit(settings, figures, width)
         yield _table(settings, leading)
         figures = figures[len(leading) :]
 
 
-def _leading(settings: list[Column], figures: list[ResultColumn], width: int) -> list[ResultColumn]:
+def _that_fit(
+    settings: list[Column], figures: list[ResultColumn], width: int
+) -> list[ResultColumn]:
     """The first figures that fit beside the settings; at least one."""
     count = fitting([*settings, *(column.text for column in figures)], width) - len(settings)
     return figures[: max(1, count)]
@@ -224,7 +229,7 @@ def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
 def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
     cells = []
     for runs in groups:
-        # A seed whose figure is only a lower bound may lower the median, so its note is kept.
+        # If the figure is only a bound in any seed, so is the median, which gets that note.
         note = max(run.bound_note(name) for run in runs)
         figure = median_figure(name, runs)
         cells.append(f"{figure}{note}" if figure else "-")
@@ -241,7 +246,8 @@ def _served(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
 
 
 def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
-    """For each setting, the most frequent answer among the runs with its worst verdict."""
+    """The column "keeps up". Of each setting's runs with the worst result (behind, else undecided),
+    it shows the most frequent text."""
     cells = []
     for runs in groups:
         loads = [run.load for run in runs if run.load]
@@ -254,18 +260,18 @@ def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
 
 
 def _columns(
-    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn]
+    rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn]
 ) -> tuple[list[Column], list[ResultColumn]]:
-    """The setting columns, and the result columns: verdict, ``further``, money and medians."""
+    """The setting columns, and the result columns: verdict, ``extra``, money and medians."""
     points = by_point(in_business_currency(rows))
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [
         ResultColumn("verdict", [_verdict(runs) for runs in groups]),
-        *further,
+        *extra,
         *_money(groups),
     ]
-    # Money that escaped an authority's order, and debt that stayed overnight.
+    # Money that settled because a fault delayed a freeze or the like, and unpaid intraday credit.
     for name in (ESCAPED, OVERNIGHT):
         for asset in _assets_with(name, groups):
             figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
@@ -294,14 +300,14 @@ def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
 
 
 def _verdict(runs: Sequence[RunRow]) -> str:
-    """The worst verdict among one setting's runs, and in how many it occurs unless in all."""
+    """The worst verdict among one setting's runs, as in "UNSAFE" or "UNSAFE in 2 of 5"."""
     verdicts = [verdict_of(row) for row in runs]
     count = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
     return worst if count == len(runs) else f"{worst} in {count} of {len(runs)}"
 
 
 def verdict_of(row: RunRow) -> str:
-    """The table's verdict on one run: that of its checks, unless its money fared worse."""
+    """The verdict on one run: the worse of its checks' verdict and any harm to its money."""
     return max((row.verdict, *(HARMS[harm] for harm in row.money.harms)), key=VERDICTS.index)
 
 
@@ -316,13 +322,14 @@ def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
 
 
 def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
-    """The value held up with the worst seed, and for how long, in each asset that has any."""
+    """For each asset, the most value that the faults kept waiting in any seed, and for how long."""
     for asset in _assets_with(HELD_UP, groups):
         yield ResultColumn(HELD_UP, [_hold_up(runs, asset) for runs in groups])
 
 
 def hold_up_note(rows: Sequence[RunRow]) -> str:
-    """A note on why less can be held up than is late; empty unless there is harm without faults."""
+    """A footnote that explains why the value held up can be less than the late value. It is empty
+    unless money also fails or is late without the faults."""
     baselines = (harm for row in rows for harm in row.money.baseline_harm)
     is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
     if is_harmed and _assets_with(HELD_UP, [rows]):
@@ -338,8 +345,8 @@ def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
 
 
 def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
-    """The mean delay if payments queue or liquidity varies. A queued payment is final at once, so
-    no other column shows its wait for cash."""
+    """The mean delay of payments, if any queue for cash or the settings vary the banks' cash. The
+    transaction that queues a payment is final at once, so no other column shows that wait."""
     if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
         return
     assets = _assets_with(DELAY, groups)

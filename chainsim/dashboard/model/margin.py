@@ -33,8 +33,8 @@ class Margin(msgspec.Struct, frozen=True):
     taking_part: tuple[NodeId, ...]
     """The validators connected to a quorum; empty if the network is halted."""
     missing: tuple[NodeId, ...]
-    """The validators not taking part, or while halted those that block a quorum: all outside the
-    largest group and, if that is large enough, its members with too few links."""
+    """The validators that don't take part. While halted: those outside the largest connected group
+    and, if that group has the size of a quorum, its members with too few working links."""
     more: int
     """Number of further failures that halt the network; 0 if it is halted."""
     anyone: bool = False
@@ -50,7 +50,7 @@ class Margin(msgspec.Struct, frozen=True):
     unlinked: Mapping[NodeId, Inability] = {}
     """The validators that are missing only because of their links."""
     lacks_leader: bool = False
-    """Whether a quorum is left, but no validator to lead it. Those that may are ``missing``."""
+    """Whether a quorum is left, but no validator to lead it. ``missing`` then lists the leaders."""
 
     @property
     def halted(self) -> bool:

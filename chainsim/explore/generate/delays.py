@@ -16,15 +16,16 @@ from scenarios.schema import Scenario, UniformLatency
 from scenarios.support.rng import PPM, Stream
 
 STEPS_PER_TIMEOUT: Final = 8
-"""A time-out covers at least this many drawn delays, so that even fixed time-outs suffice."""
+"""No drawn delay exceeds a time-out divided by this, so that even a protocol whose time-outs don't
+grow can make progress."""
 SLOWNESS: Final = (1, 2, 4, 8)
-"""The longest latency of a slow network, in halves of a time-out. A view takes at least six
-latencies to execute a request, so that time-outs must double two to four times."""
+"""The choices for the longest latency of a slow network, in halves of a time-out. A view needs at
+least six latencies to execute a request, so the time-out must double two to four times."""
 
 
 def with_relative_fsync(scenario: Scenario, model: FaultModel) -> Scenario:
-    """In half of the seeds, let an fsync take 1/8 to 8 round trips. A scenario keeps its disk if it
-    lists ``explore.fsyncs`` or expects a latency."""
+    """In half of the seeds, let an fsync take 1/8 to 8 round trips. The disk stays as it is if the
+    scenario chooses its own ``explore.fsyncs``, or expects results ``within`` some time."""
     stream = Stream(scenario.seed, "explore/fsync")
     may_change = model.fsyncs == FaultModel().fsyncs and scenario.expect.within is None
     if not may_change or stream.chance(PPM // 2):
@@ -65,8 +66,8 @@ def _longest_step_us(scenario: Scenario) -> int:
 def _with_latency(scenario: Scenario, low_us: int, high_us: int) -> Scenario:
     network = replace(scenario.network, latency=UniformLatency(low=low_us, high=high_us))
     consensus = scenario.consensus
-    # The loader refuses a status interval of up to two round trips, and a failing run with one
-    # could not be saved.
+    # The loader refuses a status interval of two round trips or less. Keep the scenario valid, so
+    # that a failing run can be saved and loaded again.
     round_trip_us = 2 * high_us * (PPM + network.jitter) // PPM
     if consensus.status_interval <= 2 * round_trip_us:
         consensus = replace(consensus, status_interval=3 * round_trip_us)

@@ -1,15 +1,19 @@
-"""Finds the root cause of a delay against the run without faults: an outage, or absent parties.
+"""Explains why something happened later in a run with faults than in the same run without them.
 
-``causes`` asks this for each late *step* (a planned transaction) or *deal* (a trade or queued
-payment). A ``Pair`` has its outcomes without faults (*undisturbed*) and with them (*disturbed*).
+The answer is a ``Cause``: usually an outage of the network, or *absent* parties, whose clients
+could not reach it. ``causes`` asks for one for each late *step* (a planned transaction) or *deal*
+(a trade or queued payment, which steps open). A ``Pair`` holds the outcome of a step or deal
+without faults (*undisturbed*) and with them (*disturbed*). ``joint`` merges several causes into
+one.
 
-A step needs its own sender, the other steps of its deal, the opening of its day and of an account
-that a *move* (a change of custodian) fills, and any step that it was held back for. A payment or
-trade also needs its money (``funds``), and so whatever the steps that should have brought it need.
+The cause is often indirect: B pays late because it waited for money from A, which was down. So the
+search follows everything that a step depends on:
 
-Time after a step's deadline or due time, or after an auction's ``closes_at``, doesn't count as
-delay. A party is not named if it was away for only a part of the wait, and another party was absent
-throughout that part. ``chainsim.results.tables.requests.censorship`` finds the waits for a censor.
+- its sender, the other steps of its deal, and any step that it was held back for;
+- the opening of its business day, and of any new account that it uses;
+- for a payment or trade, the steps that should have brought in the money (``Funds``).
+
+Only the time up to a deadline counts, because later faults can't have made a step miss it.
 """
 
 from __future__ import annotations
@@ -47,6 +51,7 @@ class Delays:
     ) -> None:
         """``requests`` and ``context`` belong to the run with faults."""
         self._late_us: Final = late_us
+        """A wait is noticeable if it is longer than this."""
         self._requests: Final = requests
         self._censorship: Final = Censorship(requests, context.faults)
         self._funds: Final = Funds(pairs, context.opening)
@@ -54,28 +59,30 @@ class Delays:
         self._outages: Final = requests.service.of_network.outages()
         self._openings: Final = [row for row in requests.planned if row.type == "DAY_OPEN"]
         self._new_accounts: Final[dict[str, RequestRow]] = {}
-        """Account -> the first step of a move that opens it."""
+        """Account -> the step that opens it when an investor moves to a new custodian."""
         for row in requests.planned:
             if row.plan and row.plan.lane:
                 self._new_accounts.setdefault(row.plan.lane.accounts[-1], row)
-        self._origins: Final[dict[int | None, RequestRow]] = {}
+        self._origins: Final[dict[int | None, RequestRow]] = {}  # the cache of ``_origin``
         self._results: Final = {(row.client, row.final_us): row for row in requests.planned}
         """The steps by their client and the time of their result."""
         self._late_steps: Final = defaultdict[object, list[Pair]](list)
-        """The late steps by their deal, and by the time of their block without faults."""
+        """The late steps, indexed twice: by deal, and by the time of their block without faults."""
         for pair in pairs:
             if pair.is_late and not pair.is_deal:
                 self._late_steps[pair.deal].append(pair)
                 self._late_steps[pair.undisturbed.at_us].append(pair)
         self.known: Final[dict[tuple[int | None, bool], Cause | None]] = {}
-        """The causes that a pair passes on to those that need its money, by its ``key``."""
+        """``Pair.key`` -> its cause, which whatever needed that pair's money inherits. ``causes``
+        adds entries here and to ``parts``."""
         self.parts: Final[dict[tuple[tuple[int | None, bool], str], Cause]] = {}
-        """(Pair's key, account) -> the cause for that account's part of a sale or payout."""
-        self._fates: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
-        self._deals: Final = {pair.row.step: pair.deal for pair in pairs if pair.row}
+        """(``Pair.key``, account) -> the cause for that account's share of a sale or payout."""
+        self._deal_pairs: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
+        self._deal_of_step: Final = {pair.row.step: pair.deal for pair in pairs if pair.row}
 
     def trace(self, pairs: Iterable[Pair]) -> None:
-        """Add the late deals to ``known``, each after those that funded it without faults."""
+        """Store the cause of each late deal in ``known``. Deals are taken in the order in which
+        they settled without faults, so that each can inherit from those that funded it."""
         deals = (
             pair for pair in pairs if pair.is_deal and pair.is_late and not self.known.get(pair.key)
         )
@@ -83,31 +90,35 @@ class Delays:
             self.known[deal.key] = self.root(deal, deal.deadline_us)
 
     def root(self, pair: Pair, until_us: int = NEVER) -> Cause | None:
-        """The reason why a step or deal had not happened just before ``until_us``, or before it
-        did; None if there is none. What happens after a deadline is thus not blamed for it."""
+        """Return the cause that held up a step or deal, or None if there is none. Only the time
+        before ``until_us``, such as a deadline, is examined."""
         until_us = min(until_us, pair.disturbed.at_us or NEVER, self._requests.end_us)
         postings = pair.undisturbed.postings
         if not pair.is_deal:
-            if pair.differs and (fate := self._fates.get(pair.deal)):
-                postings += fate.undisturbed.postings  # the deal would have needed its money too
-            # Money that arrived only just before a late step would have delayed it as long.
+            if pair.differs and (deal := self._deal_pairs.get(pair.deal)):
+                postings += deal.undisturbed.postings  # the deal would have needed its money too
+            # Check the funds a little before a late step: money that came just then delayed it too.
             needed_us = (pair.disturbed.at_us or NEVER) - self._late_us * pair.is_late
             lacked = self.of_funds(postings, min(until_us, needed_us))
             return joint((self._of_step(pair, until_us), lacked))
-        # ``triggers`` are the late steps of the block in which the deal ended without faults.
+        # A deal is held up by its own steps or its money, or else by the steps that triggered its
+        # settlement without faults: those of the same block.
         own, triggers = self._late_steps[pair.deal], self._late_steps[pair.undisturbed.at_us]
         return (
             joint((self._of_missing(own, until_us), self.of_funds(postings, until_us)))
             or self._of_missing(triggers, until_us)
-            or self.of_funds(postings, until_us, at_least=1)  # it may be behind a larger one
+            or self.of_funds(postings, until_us, at_least=1)  # it may queue behind a larger payment
             or joint(self._of_step(step, until_us) for step in own if pair.disturbed.succeeded)
         )
 
     def of_funds(
         self, postings: Iterable[Posting], until_us: int, at_least: int = 0
     ) -> Cause | None:
-        """The cause of the deficit that some postings had just before a time. It follows the
-        missing money back through each step that lacked money itself."""
+        """Return why the accounts that ``postings`` debit lacked money just before ``until_us``.
+
+        If the missing money's sender lacked money itself, the search continues with its funders.
+        ``at_least`` assumes a deficit of that size, even if the balance was sufficient.
+        """
         funders = list(self._funds.lacking(postings, until_us - 1, at_least))
         causes, followed = list[Cause | None](), set[object]()
         for funder, account in funders:  # the list grows
@@ -126,10 +137,13 @@ class Delays:
         return joint(causes)
 
     def _of_missing(self, steps: Iterable[Pair], until_us: int) -> Cause | None:
+        """Return the first cause among those ``steps`` that had not happened before
+        ``until_us``."""
         missing = (step for step in steps if (step.disturbed.at_us or NEVER) >= until_us)
         return next(filter(None, (self._of_step(step, until_us) for step in missing)), None)
 
     def _of_step(self, step: Pair, until_us: int) -> Cause | None:
+        """Return what held up one step, apart from a lack of money."""
         if (row := step.row) is None:
             return None
         until_us = min(until_us, step.disturbed.at_us or NEVER)
@@ -141,20 +155,20 @@ class Delays:
         origin = self._origin(row)
         ended_us = min(until_us, origin.final_us or NEVER)
         if not cause and origin is not row:
-            # The backlog of an outage or absence that was over when this step became due.
+            # The step may be in the backlog of an outage or absence that ended before it was due.
             needed = [origin]
-            if origin.offered_us is None:  # It only waited for its own deal, which then failed.
-                needed += (
-                    pair.row for pair in self._late_steps[self._deals.get(origin.step)] if pair.row
-                )
+            if origin.offered_us is None:  # never sent: it waited for its deal, which then failed
+                steps = self._late_steps[self._deal_of_step.get(origin.step)]
+                needed += (pair.row for pair in steps if pair.row)
             cause = self._impairment(needed, origin.due_us, ended_us)
         if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
             cause = Cause("slow")
-        # A brief absence can cost a step its turn, so that most of its wait comes afterwards.
+        # Last, accept even a brief absence: the step may have lost its place in the queue by it.
         return cause or self._absent([row], row.due_us, until_us)[0]
 
     def _impairment(self, rows: list[RequestRow], from_us: int, until_us: int) -> Cause | None:
-        """The outage, or else the absent senders of ``rows``, that explain most of a wait."""
+        """Return what explains most of a wait: censorship, absent senders of ``rows``, or an
+        outage."""
         if until_us <= from_us:
             return None
         rows = [*rows, *self._awaited(rows[0]), *self._accounts_opened(rows)]
@@ -170,10 +184,11 @@ class Delays:
         # Absent senders get the blame if they were away for longer than the network was down, and
         # for at least half as long as it served.
         if absent and absent_us > outage_us and 2 * absent_us >= served_us:
+            # Also name an outage that began after the absence did, if it added more to the wait
+            # than the time that followed it.
             last = outages[-1] if outages and outages[-1].from_us > min(away)[0] else None
             lost_us = (~away).within(last.from_us, min(until_us, last.until_us)) if last else 0
-            is_then_out = last and lost_us > max(0, until_us - last.until_us)
-            if last and is_then_out:
+            if last and lost_us > max(0, until_us - last.until_us):
                 return replace(absent, outage=last.cause_between(from_us, until_us))
             return absent
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
@@ -210,23 +225,24 @@ class Delays:
     ) -> tuple[Cause | None, Spans]:
         """Finds the absent senders that prolonged a wait, and the spans of their absence.
 
-        A sender counts if it was away from when its step was due until about when the last sender
-        returned, or if it was away for a noticeable time that no other one covers.
+        A sender is blamed if its absence alone explains the wait: it was away when its step was
+        due, and was among the last to return. It is also blamed if it was away for a noticeable
+        time while the senders blamed so far were present.
         """
         absences = [
             (row, spans) for row in rows if (spans := self._away(row).between(from_us, until_us))
         ]
         last_us = max((max(spans)[1] for _, spans in absences), default=0) - self._late_us
 
-        def suffices(row: RequestRow, spans: Spans) -> bool:
+        def explains_wait(row: RequestRow, spans: Spans) -> bool:
             return max(from_us, row.due_us) in spans and max(spans)[1] >= last_us
 
         causes, covered = list[Cause](), Spans()
         for row, spans in sorted(
-            absences, key=lambda absence: (not suffices(*absence), -max(absence[1])[1])
+            absences, key=lambda absence: (not explains_wait(*absence), -max(absence[1])[1])
         ):
             alone_us = (spans & ~covered).within(from_us, until_us)
-            if row.plan and (not causes or suffices(row, spans) or alone_us > self._late_us):
+            if row.plan and (not causes or explains_wait(row, spans) or alone_us > self._late_us):
                 entry_nodes = self._failed_entry_nodes(row.client, spans) or UNSET
                 causes.append(
                     Cause("absent", row.plan.party, row.plan.type, entry_nodes=entry_nodes)
@@ -235,7 +251,7 @@ class Delays:
         return joint(causes), covered
 
     def _failed_entry_nodes(self, client: NodeId, away: Spans) -> Troubles:
-        """The entry nodes of the client's absence that has the largest part in ``away``."""
+        """The failed entry nodes (the client's gateways) of its longest absence within ``away``."""
         absences = self._requests.absences.get(client, ())
         first = bisect_right(absences, min(away)[0], key=attrgetter("until_us"))
         during = absences[first : bisect_left(absences, max(away)[1], key=attrgetter("from_us"))]
@@ -260,15 +276,18 @@ class Delays:
         return replace(cause, by_coalition=True) if censor in self._censorship.allied else cause
 
     def _origin(self, row: RequestRow) -> RequestRow:
-        """Follows the chain of steps that mostly waited for an earlier one, and returns the step at
-        its start, which was slow itself."""
+        """Return the step at the head of the queue in which ``row`` waited.
+
+        A step that spent longer waiting for an earlier step than in the network is traced back to
+        that step, and so on. The result is ``row`` itself if it was slow on its own.
+        """
         path, end_us = set(), self._requests.end_us
         while row.step not in self._origins and row.step not in path:
             path.add(row.step)
             released_us = row.offered_us or end_us
             own_us = (row.final_us or end_us) - released_us
             if released_us - row.due_us <= own_us:
-                continue
+                continue  # this ends the loop, since the step is in ``path``
             if row.waited_for is not None:
                 row = self._requests.planned[row.waited_for]
             else:

@@ -58,10 +58,11 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     scenario: Scenario | None = None
     """The scenario whose business days the run followed; None for a deployed network."""
     digest: str
-    """The hash of the milestone stream, in hexadecimal."""
+    """The hash of the trace's main events, in hexadecimal. Equal runs have equal digests."""
     virtual_time_us: int
     height: int
     end: RunEnd
+    """The final state of the nodes and their ledgers, as the checks see it."""
     state_root: bytes
     messages: MessageCounts
     measures: Measures
@@ -83,21 +84,22 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """A warning that an external protocol answered the same events in two ways."""
     obligations: Obligations = Obligations()
     log_delays: LogDelays | None = None
+    """How much later the rows of a replayed payment log settled than the log says."""
     log_lines: Sequence[LogLine] = ()
-    """The outcome of each row of the scenario's logs."""
+    """The outcome of each row of the payment logs that the scenario replays."""
     calendar: RealCalendar | None = None
     fork: Fork | None = None
     """The branches of the ledger, if honest validators executed conflicting blocks."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
-    """Only in a run of the protocol alone, whose ``chain`` is empty."""
+    """The replayed list of events, in a run of the protocol without a ledger; else unset."""
     warnings: tuple[str, ...] = ()
-    """Warnings that a schedule's steps may no longer fit the protocol."""
+    """Warnings that this list of events may not fit the present version of the protocol."""
     rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
     """The forgeries that nodes rejected, by reason; unset if they were not counted."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] = ()
-    """The limits on holders that are exceeded after the last block."""
+    """The limits on a security's holders, such as a maximum share, that are exceeded at the end."""
     unplanned: tuple[UnplannedPayment, ...] = ()
-    """The coupons and redemptions that fell due in the time that ``--fault`` added."""
+    """The coupons and redemptions that fell due only because ``--fault`` lengthened the run."""
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -113,7 +115,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def has_untested_order(self) -> bool:
-        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        """Whether the run fails to show if a payment would slip past a delayed order, such as a
+        freeze; see the concern ``untested-order``."""
         return self.held_back is not None and self.held_back.leaves_order_untested
 
     @property
@@ -152,7 +155,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def divergences(self) -> tuple[Divergence, ...]:
-        """The validators that miscalculated, without the counts of transactions."""
+        """The validators whose ledger miscalculated, without counts of the affected
+        transactions."""
         return tuple(self.measures.history.divergences.lines.values())
 
     @property

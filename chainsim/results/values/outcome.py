@@ -2,7 +2,7 @@
 
 A run can pass all its checks and still deserve a warning, such as a late coupon. Such a fact is a
 *concern*. An *order* is an authority's ruling, such as a freeze, and a *step* is a planned
-transaction.
+transaction. Several concerns compare the run with the same run without faults.
 """
 
 from typing import Literal
@@ -10,7 +10,7 @@ from typing import Literal
 import msgspec
 
 Tone = Literal["good", "warning", "bad"]
-"""Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
+"""Green, amber or red: ``bad`` if the run fails, ``warning`` if it passes with reservations."""
 Concern = Literal[
     "diverged",
     "escaped",
@@ -39,25 +39,33 @@ Concern = Literal[
     "untested-faults",
     "stuck",
 ]
-"""A fact that leads the verdict although no check fails, most serious first.
+"""The kinds of concern, most serious first.
 
 - ``diverged``: A validator's ledger was wrong at some time.
-- ``escaped``: Money settled which an order blocks without the faults. Blocked money is no concern.
-- ``shortfall``: A vault stated less stock than there were tokens, even if only for a time.
+- ``escaped``: Money settled that an order would have blocked, had the faults not delayed the order.
+- ``shortfall``: A vault reported less stock than the tokens that it backs, even if only for a time.
 - ``unpaid``, ``failed``, ``late``: Settlements had that outcome.
-- ``overnight``: Intraday credit outlasted its day.
+- ``overnight``: Intraday credit was not repaid on its day.
 - ``changed``: The faults changed a balance.
 - ``open``: Money that was planned to move by the end still waits.
+- ``missed-bids``: A bidder that was planned to win missed its auction or offer.
 - ``extended``: The operator kept a day open after its close.
 - ``censored``: Byzantine validators kept a request out for ten seconds or more, or faked its
   result.
+- ``resisted``: Members of a coalition refused to sign the removal of one of them.
+- ``dropped``: Clients gave up some transactions.
+- ``outage``, ``short-outages``: The service had one long outage, or short ones that add up to that.
 - ``unserved``: A party's business waited for over a minute because the party had no service.
+- ``held``: At the end, requests still wait for an earlier step.
 - ``behind``: The network fell behind a steady load in a load test.
-- ``unmet``: An expectation of business is missed, but decides no exit code.
-- ``untested-order``: The plan unexpectedly made a step wait for the delayed order that blocked it,
-  or the target of a delayed order paid in a run that was not compared with one without faults.
-- ``untested-faults``: A fault had an effect, but met no request and caused no outage.
-- ``stuck``: Some honest validator decided nothing new after the steps of a schedule.
+- ``unmet``: An expectation about the business was missed, without affecting the exit code.
+- ``doubt``: A check or an expectation passed with a warning.
+- ``untested-order``: The run can't show whether money would escape a delayed order. Either the
+  blocked step waited for the order, or there is no run without faults to compare with.
+- ``liveness-not-judged``: The run allows no verdict on liveness.
+- ``idle-faults``: A fault had no effect.
+- ``untested-faults``: A fault had an effect, but hit no request and caused no outage.
+- ``stuck``: After a replayed list of events, some honest validator decided nothing new.
 """
 Failure = Literal["safety", "liveness"]
 

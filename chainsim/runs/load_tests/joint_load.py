@@ -1,8 +1,9 @@
 """Treats the constant-rate workloads that run together in a scenario as one load.
 
 Load tests and capacity searches ask whether the network keeps up with this load. A slight overload
-shows only after many requests, so they try it for various durations, which ``SteadyLoad`` computes.
-``SteadyLoad.lasting`` builds the scenario for a duration.
+shows only after many requests, and long runs are slow. So a search makes *short* runs to find the
+capacity roughly, and a *long* run to confirm it. ``SteadyLoad`` computes the durations of such
+runs, and ``SteadyLoad.lasting`` builds the scenario for a duration.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from scenarios.workload.steady import Steady
 from scenarios.workload.transfers import Transfers
 
 LENGTHENING: Final = 10
-"""The confirming run's load lasts at least this many times as long as the scenario's."""
+"""In the long run, the load lasts at least this many times as long as in the scenario."""
 SETTLING: Final = 8
 """Near capacity, a backlog may take this many times the long run's length to settle."""
 MIN_REQUESTS: Final = 2_000
@@ -41,7 +42,7 @@ MIN_BLOCKS: Final = 40
 MAX_REQUESTS: Final = 50_000
 """A load is not lengthened beyond this number of requests."""
 RATES: Final = ("offered_rate", "sent_rate", "final_rate", "throughput")
-"""The figures whose period spans all requests of a run."""
+"""The figures that are averaged over time, so that idle hours would distort them."""
 _WORKLOAD: Final = re.compile(r"workload\[([0-9]+)\]")
 
 
@@ -73,8 +74,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def past_faults_us(self) -> int:
-        """The load duration needed for all timed faults to fall within its first quarter. For a
-        fault that outlasts a long run, only its start counts."""
+        """The load duration that puts all timed faults into its first quarter, so that the rest
+        shows the undisturbed network. Of a very long fault, only the start must be there."""
         last_us = self.start_us
         for fault in self.scenario.faults:
             begins_us, length_us = fault.at or 0, fault.length_us()
@@ -86,24 +87,25 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def short_us(self) -> int:
         """The load duration of a quick trial run, enough for a first sign of a growing backlog."""
-        # A quarter of the resolving time, rounded up to whole seconds.
-        return max(self.length_us, -(-self._resolving_us // 4_000_000) * 1_000_000)
+        # A quarter of the time for ``MIN_REQUESTS``, rounded up to whole seconds.
+        return max(self.length_us, -(-self._min_requests_us // 4_000_000) * 1_000_000)
 
     @property
     def confirming_us(self) -> int:
-        """The least load duration that confirms a predicted capacity. It has so many requests that
-        single blocks don't decide."""
-        return self._capped(max(self._resolving_us, 2 * SHORTEST_US))
+        """The shortest load duration that can confirm a predicted capacity. ``SHORTEST_US`` is the
+        minimum for any verdict on a backlog."""
+        return self._capped(max(self._min_requests_us, 2 * SHORTEST_US))
 
     @property
     def overloading_us(self) -> int:
-        """The load duration in which a mild overload shows the rate that the network serves."""
-        wanted_us = max(2 * self._resolving_us, 3 * SHORTEST_US)
+        """The duration of a run that overloads the network mildly, to measure its throughput."""
+        wanted_us = max(2 * self._min_requests_us, 3 * SHORTEST_US)
         return self._capped(min(wanted_us, long_load_us(self.requests_per_hour)))
 
     @property
-    def _resolving_us(self) -> int:
-        """The time that the load takes to send ``MIN_REQUESTS``, within the limit for that."""
+    def _min_requests_us(self) -> int:
+        """The time that the load takes to send ``MIN_REQUESTS``, up to
+        ``MIN_REQUESTS_WITHIN_US``."""
         return min(MIN_REQUESTS * HOUR_US // self.requests_per_hour, MIN_REQUESTS_WITHIN_US)
 
     @property
@@ -111,7 +113,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         """The load duration of the long run that confirms the result of a capacity search."""
         wanted_us = max(
             LENGTHENING * self.length_us,
-            self._resolving_us,
+            self._min_requests_us,
             MIN_BLOCKS * self.scenario.consensus.block_interval,
             self.past_faults_us,
         )
@@ -147,8 +149,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
 
     def rates(self, tables: Tables) -> dict[str, int]:
-        """The ``RATES`` of the requests that are due during the load. A step at another time, such
-        as the opening of the day, would spread the load over idle hours."""
+        """Measure the ``RATES`` over the load's period only. A single transaction at another time,
+        such as the opening of the day, would otherwise add idle hours to the average."""
         rows = [row for row in tables.requests.rows if self.start_us <= row.due_us < self.stop_us]
         during = replace(tables, requests=replace(tables.requests, rows=rows))
         return {name: rate.value for name in RATES if (rate := measure(name, during))}
@@ -161,8 +163,9 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
-    """Groups the constant-rate workloads that overlap the workload of setting ``path`` (by default,
-    the workload that stops last). None if no workload has a rate."""
+    """Groups the constant-rate workloads that run at the same time as the main one; None if no
+    workload has a rate. ``path``, such as "workload[1].rate", is the setting that a search varies.
+    The main workload is the one that it names, or else the one that stops last."""
     hours, weeks, loads = hours_of(scenario), real_weeks_of(scenario), enumerate(scenario.workload)
     steady = {i: _first_period(w, hours, weeks) for i, w in loads if isinstance(w, Steady)}
     if not steady:
@@ -185,8 +188,8 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
 
 
 def as_pure_load(scenario: Scenario) -> Scenario:
-    """A copy whose cash transfers wait for no other step, unless they state ``ordered``. Payers
-    that wait for each other would spare the network, or be mistaken for its limit."""
+    """A copy in which cash transfers don't wait for earlier ones, unless the workload asks for that
+    with ``ordered``. Such waits would throttle the load, and pass for the network's limit."""
     workloads = tuple(
         replace(load, ordered=bool(load.ordered)) if isinstance(load, Transfers) else load
         for load in scenario.workload

@@ -14,8 +14,8 @@ from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted
 
 MAX_MESSAGES: Final = 40_000
-"""The messages that may pass without a request becoming final. The slowest verdict on a stall of
-four validators, whose time-outs don't grow, takes about 26,000."""
+"""The number of messages that may pass without a request becoming final. It leaves room for the
+liveness check, which needs up to about 26,000 to report a stall of four validators."""
 MAX_DECIDING_MESSAGES: Final = 15_000
 """The limit on messages for a run that decides blocks without making a request final. It is lower,
 because a protocol's handlers often slow down as its chain grows."""
@@ -30,7 +30,7 @@ def with_progress_limit(
 ) -> Callable[[Progress], None]:
     """Wrap a run's progress callback, so that it raises ``NoProgress`` at the message limit. This
     applies only to a user's external protocol, whose events may become arbitrarily slow."""
-    if simulation.session is None:
+    if simulation.session is None:  # the protocol is not external
         return progress
     cluster, finals = simulation.suite.cluster, 0
     since: Progress | None = None
@@ -39,6 +39,7 @@ def with_progress_limit(
         nonlocal finals, since
         progress(so_far)
         can_decide = cluster.connectivity.may_decide()
+        # Start counting again after each final request, and while faults leave no quorum.
         if since is None or finals != cluster.requests.finals or not can_decide:
             finals = cluster.requests.finals
             since = so_far

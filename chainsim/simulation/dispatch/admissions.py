@@ -1,15 +1,15 @@
-"""Makes the vote on a new validator wait until its node has caught up, and orders other verbs
-around it.
+"""Delays the vote on a new validator until its node has caught up with the chain.
 
-``admit`` and ``expel`` are *verbs*, actions of a scenario that give and take a *seat* in the
-validator set. The last step of an ``admit`` is its *vote*, the transaction that grants the seat.
-``candidates`` tells whether the new node is *current* (caught up) or *late* (still behind after
-``clients.patience``). This module decides what that means for the verbs.
+A scenario changes the validator set with the *verbs* (actions) ``admit`` and ``expel``. A verb
+consists of *steps* (transactions), and a ``VerbRun`` tracks its progress. The last step of an
+``admit`` is the *vote*, which grants the *seat*. ``candidates`` tells whether the new node has
+caught up, or is *late*: still behind after ``clients.patience``. A step with a ``place`` is sent in
+the planned order, so later steps wait for it unless it is marked ``absent``.
 
-An ``expel`` that becomes due before the vote *withdraws* the admission. The admission then ends
-without a vote once its node is current. The node gets no seat, but a new party is still registered,
-and both verbs succeed. If the node is late, the admission fails, as it would have anyway. An
-``expel`` without ``at``, or with ``wait = true``, follows the admission instead.
+An ``expel`` that becomes due before the vote *withdraws* the admission. Once the node has caught
+up, the admission then ends without a vote, and both verbs succeed. (A new party is still
+registered.) If the node is late, the admission fails, as it would have anyway. An ``expel`` without
+``at``, or with ``wait = true``, runs after the admission instead.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ class Admissions:
         self._permissions: Final = permissions
 
     def withdraw(self, now_us: int, expulsion: VerbRun) -> None:
-        """Keep the node that a verb expels from getting a seat that has not been voted yet."""
-        if expulsion.verb.wait:  # It is meant for the time after the admission.
+        """Cancel the pending vote on the node that ``expulsion`` expels, if there is one."""
+        if expulsion.verb.wait:  # This expulsion is to run after the admission.
             return
         if expulsion.steps[0].plan.party not in self._permissions.seated:
             return  # Only a validator can expel.
@@ -53,30 +53,34 @@ class Admissions:
             if spec.admit == expulsion.verb.spec.expel and run.is_before_vote and not spec.at_once:
                 run.is_withdrawn = True
                 expulsion.withdrawn.append(run)
-                last = run.steps[-1]
-                if last.place is None:  # Nothing would defer the expulsion, which holds up a round.
-                    last.absent = last.client
-                self._holds.review(now_us, [last])  # Its node may be current already.
+                vote = run.steps[-1]
+                # The expulsion waits for the vote, and later steps wait for the expulsion. An
+                # unordered vote is never marked absent otherwise, so it would block them all.
+                if vote.place is None:
+                    vote.absent = vote.client
+                self._holds.review(now_us, [vote])  # The node may have caught up already.
 
     def imminent_votes(self, now_us: int) -> dict[NodeId, DispatchStep]:
-        """Candidate -> its pending vote in the plan's order, unless it is late or the proposer
-        absent."""
+        """Return the votes that are expected soon, by the node that they admit. A vote is left out
+        if its node is late, or if the client that must send it doesn't respond."""
         votes = self._candidates.not_late(now_us).items()
         return {node: vote for node, vote in votes if not self._senders[vote.client].is_absent}
 
     def votes_before(self, now_us: int, run: VerbRun) -> Iterator[DispatchStep]:
-        """Yield the pending votes that ``run`` must wait for, although other steps pass them."""
+        """Yield the pending votes that ``run`` must wait for. Unrelated steps may overtake a
+        vote."""
         step = run.steps[0]
         for node, vote in self.imminent_votes(now_us).items():
-            is_related = node in run.verb.parties or run.verb.spec.revoke  # which counts the seats
+            # Revoking a licence may remove a seat, and that depends on the number of seats.
+            is_related = node in run.verb.parties or run.verb.spec.revoke
             if is_related and step.place and vote.index < step.index:
                 yield vote
         for admission in self._candidates.waiting_for(run.verb.spec.expel or ""):
             yield admission.steps[-1]
 
     def wait_for_candidate(self, now_us: int, run: VerbRun) -> DispatchStep | None:
-        """Hold the vote on a seat until its node is current, and give up if that takes too long.
-        Returns the step that stands for the wait, if the vote must wait."""
+        """Hold the vote of an ``admit`` until its node has caught up, or fail it after too long.
+        Returns a placeholder step for the vote to wait on, or None if the wait is over."""
         vote = run.steps[-1]
         self._candidates.update(now_us, run)
         if vote.absent or run.awaits_absent_node:
@@ -90,7 +94,8 @@ class Admissions:
         return run.candidacy
 
     def fail_late_candidate(self, now_us: int, node: NodeId) -> None:
-        """End the admissions of a node that is to be expelled, if it is late."""
+        """Fail the pending admissions of ``node`` if it is late, so that its expulsion can go
+        on."""
         for admission in self._candidates.waiting_for(node):
             if admission.awaits_absent_node:
                 self._fail(now_us, admission)

@@ -1,9 +1,12 @@
 """Decides what the close and the allotment of an auction contain, from the bids on the ledger.
 
-A fault can keep planned bids out of the *book*, the bids that the ledger has. So the dispatcher
-fits each close to the book before sending it. The scenario's ``accept`` (an amount) and ``cut_off``
-(a price or yield) are limits, and the close sells as much as both allow. A scripted close with
-``wait = false``, or one that expects a refusal, is sent as written.
+The *dispatcher* sends a scenario's planned transactions (*steps*) during a run. A fault can keep
+planned bids out of the *book*, the bids that the ledger has, so that the planned close would sell
+more than was bid. The dispatcher therefore fits each close to the book before sending it.
+
+The scenario's ``accept`` (an amount) and ``cut_off`` (a price or yield) are limits, and the close
+sells as much as both allow. A scripted close with ``wait = false``, or one that expects a refusal,
+is sent as written.
 """
 
 from __future__ import annotations
@@ -30,40 +33,54 @@ class Auctions:
     def __init__(self, genesis: Genesis, answer_us: int) -> None:
         self.books: Final = Books(genesis)
         self._answer_us: Final = answer_us
+        """The time within which a healthy network answers. A slower bid counts as delayed."""
         self._steps: Final[dict[str, list[tuple[DispatchStep, tx.Body]]]] = defaultdict(list)
-        """By auction: the bids and closes that are due, unless they expect a refusal."""
+        """Auction id -> its bids and closes so far, except those that are meant to be refused."""
 
     def on_due(self, step: DispatchStep) -> None:
+        """Remember a bid or a close whose planned time has come."""
         if step.plan.type in BIDS or step.plan.type == "AUCTION_CLOSE":
             body = step.intended_body()
             if isinstance(body, tx.AuctionBid | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
 
     def operation(self, step: DispatchStep) -> bytes:
-        """A step's encoded transaction: as planned, or fitted to the book if it closes or
-        allots."""
+        """Return the encoded transaction to send for a step. A close or an allotment is fitted to
+        the book; any other transaction is sent as planned."""
         plan = step.plan
         stated = step.intended_body() if plan.type in _DECISIONS else None
         if not isinstance(stated, Decision) or (book := self.books.get(stated.auction)) is None:
             return plan.operation
+        # Generated steps have a function, ``revised``, that decides again from the actual bids.
         decided = plan.revised(book) if plan.revised else self._adapted(stated, book)
         if is_same(decided, stated) or (transaction := tx.decode(plan.operation)) is None:
             return plan.operation
         return replace(transaction, body=decided).encode()
 
     def _adapted(self, stated: Decision, book: Book) -> Decision:
-        """Fit a decision that the scenario spells out to a book that lacks delayed bids. One that
-        would be wrong even with those bids stays as it is, since its author may mean that."""
+        """Fit a hand-written close or allotment to the book, if only delays have made it wrong.
+
+        A decision that would be wrong even with the delayed bids is returned unchanged, because
+        the scenario's author may want to see it refused.
+        """
+        # Reconstruct the book as it would be without delays.
         planned, delayed = replace(book, bids=dict(book.bids)), set()
         for step, body in self._steps[stated.auction]:
             if isinstance(body, tx.AuctionClose) and step.code == OK:
                 planned.close = body
             elif isinstance(body, tx.AuctionBid):
-                name, wait_us = (step.plan.party, body.reference), step.ended_us - step.plan.at_us
+                bid_key, wait_us = (
+                    (step.plan.party, body.reference),
+                    step.ended_us - step.plan.at_us,
+                )
                 # The client has a result, although no block has shown the bid.
                 is_swallowed = bool(step.code) and not step.executed_us
                 if step.state != "done" or is_swallowed or wait_us > self._answer_us:
-                    delayed.add(name)
-                if name in delayed and name not in book.bids and not isinstance(body, tx.BidCommit):
-                    planned.bids[name] = body
+                    delayed.add(bid_key)
+                if (
+                    bid_key in delayed
+                    and bid_key not in book.bids
+                    and not isinstance(body, tx.BidCommit)
+                ):
+                    planned.bids[bid_key] = body
         return book.fitted(stated) if is_same(planned.fitted(stated), stated) else stated

@@ -1,7 +1,9 @@
 """The events that the dispatcher receives, and the effects that it returns.
 
-The dispatcher decides when each *step* (planned transaction) is handed to its client. A *verb* is a
-scenario's action of several steps. Some events and effects are trace records.
+The dispatcher decides when each *step* (planned transaction) is handed to its client. It does no
+I/O: the simulator or a real run feeds it an ``Event``, and carries out each ``Effect`` that it
+returns. A *verb* is a scenario's action of several steps, such as a sale. Some events and effects
+are plain trace records.
 """
 
 from __future__ import annotations
@@ -22,19 +24,19 @@ Timer = Literal[
     "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline",
     "catch-up", "probe", "grace",
 ]  # fmt: skip
-"""The purpose of an alarm:
+"""What the dispatcher does when an ``Alarm`` fires:
 
 - ``examine``: send the next step that no longer has to wait.
-- ``patience``: look for unresponsive clients.
-- ``extension``: review the auctions and offers whose close is held back.
-- ``resume``: review the steps that wait for other clients to come back.
-- ``reply``: stop waiting for the reply to a step whose success a block shows.
-- ``cut-off``: end the day's wait for late payments.
-- ``verb``: review a verb's step that is outside the plan's order.
-- ``deadline``: end the waits of overdue verbs.
-- ``catch-up``: look for new nodes that have not caught up.
+- ``patience``: look for clients that have had no result for too long.
+- ``extension``: decide whether a sale whose close was postponed for missing bids can close.
+- ``resume``: retry the steps that wait for an offline client to come back.
+- ``reply``: stop waiting for the client's reply, since a block shows that the step succeeded.
+- ``cut-off``: stop holding the business day open for late payments.
+- ``verb``: retry a verb's step that is sent independently of the other planned steps.
+- ``deadline``: stop waiting in verbs that are past their deadline.
+- ``catch-up``: look for future validators that have not caught up with the chain.
 - ``probe``: have a step's client send an empty transaction, to get a new block.
-- ``grace``: end a purchase's wait for the money to pay with.
+- ``grace``: stop waiting for the money that a purchase needs.
 """
 
 
@@ -52,12 +54,12 @@ class Conditions(msgspec.Struct, frozen=True):
     can_serve: bool
     """False in an outage of the whole service: no quorum works, or it can answer no client."""
     impaired: frozenset[NodeId] = frozenset()
-    """The clients whose own process or links a fault affects, so that their waits show no
-    outage."""
+    """The clients whose own process or links a fault affects. If one of these gets no answer, the
+    network need not be down."""
     offline: frozenset[NodeId] = frozenset()
     """The clients that can get no request to a quorum; all of them if there is none."""
     censored: frozenset[NodeId] = frozenset()
-    """The clients that wait only for requests which more than f validators keep out."""
+    """The clients whose open requests are all being censored by more than f validators."""
     doubts_receipts: bool = False
     """Whether a node has been Byzantine, so that a client's result may be false."""
 
@@ -72,7 +74,7 @@ class Appended(msgspec.Struct, frozen=True):
 
 
 class EpochEntered(msgspec.Struct, frozen=True):
-    """A node has the state of block ``height``, and follows the validators that it names."""
+    """A node has reached block ``height``, and uses the validator set that is valid after it."""
 
     at_us: int
     node: NodeId
@@ -88,14 +90,14 @@ class Followed(msgspec.Struct, frozen=True, gc=False):
 
 
 class Netted(msgspec.Struct):
-    """Takes the place of ``Appended`` in a screened run, which settles payments without blocks."""
+    """Replaces ``Appended`` in a stress test's fast runs, which settle payments without blocks."""
 
     at_us: int
     codes: Mapping[Digest, str]
     """The results of the requests that the dispatcher has sent."""
     is_full: bool
     positions: Mapping[str, int | None] = {}
-    """The positions in the plan of the payments that arrived, by id; None if unordered."""
+    """Id of each payment that arrived -> its position in the plan; None if it waits for no step."""
     settled: Sequence[PlainPayment] = ()
 
 
@@ -118,7 +120,8 @@ class Submit(msgspec.Struct, frozen=True, gc=False):
 
 
 class Withheld(msgspec.Struct, frozen=True):
-    """A step stays unsent because its client is offline, so no message meets the fault."""
+    """A step is not sent, because its client is offline. The run notes that the fault had an
+    effect, although it dropped no message."""
 
     client: NodeId
 
@@ -135,8 +138,8 @@ Note = (
     | records.LaneEnded
     | records.AccessChanged
 )
-"""A record to add to the trace. ``AccessChanged`` is also an order to the validators' operators."""
+"""A record for the trace. ``AccessChanged`` also tells validators to admit or drop a new node."""
 
 Event = Due | Answer | Conditions | Appended | EpochEntered | Followed | Netted | Alarm
 Effect = Submit | Alarm | Withheld | VerbRun | Note
-"""A ``VerbRun`` reports that a verb has begun or ended, or that its clean-up has."""
+"""A ``VerbRun`` reports the start or end of a verb, or of the clean-up after it."""

@@ -1,9 +1,13 @@
-"""Finds the earlier verbs that a verb must follow even while they wait for an unresponsive party.
+"""Finds the earlier verbs that a verb must wait for, even if their parties don't respond.
 
 A *verb* is a scenario's action, such as a sale, and its *steps* are its transactions. The
-dispatcher's queues go on past an unresponsive party, so they don't keep this order. A *strict* verb
-(``wait = true``) follows all earlier verbs of its parties, and later ones follow it. A *timed* verb
-only has a planned time. ``scenarios.verbs.planner`` states the rules.
+dispatcher normally lets later steps pass one whose party is down. But some orders must hold
+regardless: a vault's newer statement of its stock must not be replaced by an older one, for
+example.
+
+A *strict* verb (``wait = true``) waits for all earlier verbs of its parties, and later ones wait
+for it. A *timed* verb only has a planned time. A verb with ``wait = false`` is *unordered*, and its
+steps have no ``place``. ``scenarios.verbs.planner`` states the rules.
 """
 
 from __future__ import annotations
@@ -17,7 +21,7 @@ from chainsim.simulation.dispatch.verb_run import VerbRun
 
 
 class VerbOrder:
-    """For each party and commodity, the latest due steps of the verbs that name it."""
+    """Remembers the verbs that later ones may have to wait for, each with its latest due step."""
 
     def __init__(self) -> None:
         self._strict: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
@@ -25,7 +29,7 @@ class VerbOrder:
         self._timed: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """Party -> its unfinished timed verbs since the last strict one."""
         self._issues: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """Commodity -> its last issue in the plan's order."""
+        """Commodity -> the last ordered verb that issues it."""
         self._attestations: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """Commodity -> a vault's last attestation of its stock."""
         self._statements: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
@@ -33,33 +37,33 @@ class VerbOrder:
         self._restrictions: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """Series -> the unfinished verbs that restrict it, such as halts and vaults' reports."""
         self._dealings: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """Series -> the other unfinished verbs in the plan's order that transfer it."""
+        """Series -> the unfinished ordered verbs that transfer it."""
         self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
         """(owner, reference) -> the first payment with that reference, until it is over."""
 
     def enter(self, run: VerbRun, step: DispatchStep) -> list[tuple[VerbRun, DispatchStep]]:
-        """Note that a step is due, and return the steps of other verbs that it follows.
+        """Note that a step is due, and return the steps of other verbs that it must wait for.
 
-        Only steps that are due count. So no verb waits for an offer's settlement on the next day,
-        unless it is planned after that.
+        Only steps that are already due count. If an earlier verb settles tomorrow, today's steps
+        don't wait for that settlement.
         """
         verb, earlier = run.verb, dict[VerbRun, DispatchStep]()
         if step.plan.type == "VAULT_ATTEST":
-            # Each attestation replaces the one before it, so all keep their order, even those of
-            # verbs that otherwise wait for none. A client's requests may overtake each other.
+            # Each attestation replaces the one before it, so even unordered ones must wait. Sending
+            # them in order is not enough, because a client's requests may overtake each other.
             earlier |= self._attestations[verb.commodity]
             self._attestations[verb.commodity] = self._statements[verb.series] = {run: step}
         elif step.plan.type == "VAULT_REPORT":
             earlier |= self._statements[verb.series]
             self._statements[verb.series] = {run: step}
         elif step.plan.type == "COMMODITY_REDEEM" and step.place is not None:
-            # The vault co-signs, and would deliver nothing that it has found missing.
+            # The vault co-signs a withdrawal, so it must first have stated any shortfall it found.
             for other, last in self._statements[verb.series].items():
                 if other.verb.spec.attest and last.place is not None:
                     earlier[other] = last
         if verb.is_payment and verb.spec.reference:
-            # A repetition that overtook a payment which waits for its money would be refused, and
-            # the ledger would keep that result for both.
+            # A payment may be planned twice under one reference. If the copy overtook an original
+            # that waits for money, it would be refused, and that result would stand for both.
             key = verb.owner, verb.spec.reference
             first, payment = self._payments.setdefault(key, (run, step))
             if first is not run and payment.state == "held":
@@ -70,11 +74,11 @@ class VerbOrder:
             return list(earlier.items())
         for party in verb.parties:
             if verb.wait:
-                # To wait for this verb is to wait for all that it follows.
+                # This verb waits for all earlier ones, so later verbs need wait only for it.
                 earlier |= self._strict[party] | self._timed.pop(party, {})
                 self._strict[party] = {run: step}
                 continue
-            if not verb.spec.freeze:  # A freeze with a time comes unannounced, and races.
+            if not verb.spec.freeze:  # A timed freeze is a surprise, so it waits for no verb.
                 earlier |= self._strict[party]
             self._timed[party][run] = step
         if verb.commodity:
@@ -85,17 +89,18 @@ class VerbOrder:
         return list(earlier.items())
 
     def _enter_series(self, run: VerbRun, step: DispatchStep) -> dict[VerbRun, DispatchStep]:
-        """Order a verb among the orders and reports on its series."""
+        """Return the verbs on the same series to wait for: restrictions wait for each other, and
+        restrictions and transfers keep their order if either is strict."""
         verb = run.verb
         restrictions, dealings = self._restrictions[verb.series], self._dealings[verb.series]
-        # A verb that has begun takes no new turn, or two verbs could wait for each other.
+        # Only a transfer's first step waits; otherwise two verbs could wait for each other.
         is_first_step = step is run.steps[0]
         earlier: dict[VerbRun, DispatchStep] = {}
         if verb.restrains_series:
             restrictions[run] = step
             for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):
-                # The last change must prevail, even among those that otherwise wait for nothing.
-                # But a timed halt need not wait for the report of an absent vault.
+                # Of two changes to the same thing, the later must win, even if both are unordered.
+                # Different things are independent: a timed halt needn't wait for a vault's report.
                 is_bound = verb.wait or other.verb.changes == verb.changes
                 if is_bound and (last.place is None) == (step.place is None):
                     earlier[other] = last

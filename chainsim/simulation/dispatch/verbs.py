@@ -1,12 +1,15 @@
 """Executes *verbs*: a scenario's actions, such as a sale, whose transactions are called *steps*.
 
-This is the dispatcher's entry to the ``verb_*`` modules. It passes events on to them, and says when
-a step waits or is dropped. A *seat* is a place in the validator set, and a *move* takes customers
-to a new custodian.
+The *dispatcher* hands planned steps to their clients. It passes its events to this module, which
+coordinates the ``verb_*`` modules. A ``VerbRun`` tracks one verb. A *seat* is a place in the
+validator set. A *move* is a verb that takes customers to a new custodian, in one *lane* each.
 
-For a held step, the dispatcher first calls ``wait``. If the step need not wait, it is dropped if it
-``is_unwanted``, and is otherwise sent in its turn. ``attempts`` ends the steps that have a place in
-the plan's order. The others, of verbs with ``wait = false``, are ended here.
+A step that is due is *held* until it may be sent. The dispatcher first calls ``wait``. If the step
+need not wait, it is dropped if it ``is_unwanted``, and is otherwise sent.
+
+An *ordered* step has a ``place``: it is sent in the planned order, and the module ``attempts``
+handles its result. If its client doesn't respond, it is marked ``absent`` (*deferred*), so that
+later steps can pass it. Steps of verbs with ``wait = false`` are unordered, and are finished here.
 """
 
 from __future__ import annotations
@@ -40,7 +43,7 @@ from scenarios.verbs.governance import is_needless
 from scenarios.verbs.register import REGISTERED_TYPES
 
 _AWAITED: Final = REGISTERED_TYPES | {"FREEZE"}
-"""The steps of other workloads that a verb may wait for even if they have no order."""
+"""The types of steps outside verbs that a verb may wait for, even if they are unordered."""
 
 
 class Verbs:
@@ -77,14 +80,14 @@ class Verbs:
         self.seats: Final = self._progress.seats
         self.candidates: Final = self._progress.candidates
         self.held: Final = self._holds.unordered
-        """The due and unsent steps that have no place in the plan's order."""
+        """The unordered steps that are due and not yet sent."""
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
         self._reported: Final[set[tuple[NodeId, str]]] = set()
-        """The vault and the series of each report that a script has sent."""
+        """(vault, series) of each scripted report of a vault's stock that has been sent."""
         self.purchases: Final = Purchases(self._clients, self._progress, resending, funds, effects)
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
-        """Enter a step into its verb, which begins with its first."""
+        """Add a step that has become due to its verb's run; the first step starts the run."""
         verb = step.plan.verb
         if verb is None:
             self.waits.on_due(step)
@@ -98,21 +101,22 @@ class Verbs:
         if step.place is None:
             self.held.add(step)
             if step.plan.is_move:
-                # No absence is detected for an unordered step, so it counts as deferred from the
-                # start. The steps that wait for it then hold up no others.
+                # Nothing would notice if an unordered step's client failed. Mark it deferred from
+                # the start, so that the steps which wait for it don't block all later ones.
                 step.absent = step.client
 
     # Held steps
 
     def wait(self, now_us: int, step: DispatchStep) -> DispatchStep | None:
-        """Make a verb's held step wait if it must, or fail a verb that can wait no longer.
-        Returns the step that it waits for; a deferred one if there is any."""
+        """Return the step that a held step must wait for (a deferred one, if there are several), or
+        None. A verb that is past its deadline fails here."""
         run = self._progress.run_of(step)
         self.deadlines.enforce(now_us, run)
         if run.failure:
             return None
         if run.verb.first:
-            # The verb repeats another, which may have no due step yet. So it returns its own.
+            # This verb duplicates an earlier one, and awaits its result. That verb may have no due
+            # step to wait for yet, so the step itself stands in.
             return step if self._progress.awaits_original(run.verb) else None
         if awaited := self.waits.wait(now_us, run, step):
             return awaited
@@ -120,14 +124,15 @@ class Verbs:
         return None
 
     def _prepare_need_check(self, run: VerbRun, step: DispatchStep) -> None:
-        """Queue a step that may be needless behind the earlier ones, which may still decide that,
-        and note whether its subject has a seat."""
+        """If the ledger's state may make a step unnecessary, queue it behind the earlier steps that
+        could change that state. Also note whether the verb's node has a seat now."""
         if not run.failure and _may_be_needless(step):
             step.wait_in_queues(may_overlap=False)
             run.had_seat = run.verb.spec.subject in self._permissions.register.members
 
     def is_unwanted(self, step: DispatchStep) -> bool:
-        """Whether a verb's step that need not ``wait`` must end unsent."""
+        """Whether a step is to be dropped: its verb is a duplicate or has failed, or the step has
+        nothing left to do. Call this only once the step need not ``wait``."""
         run = self._progress.run_of(step)
         if run.verb.first:
             return True
@@ -141,7 +146,7 @@ class Verbs:
 
     def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
         if step.plan.type == "VAULT_ATTEST":
-            # A report has overtaken this issue, whose attestation would cover up a shortfall.
+            # A newer report of the stock came first, and this attestation could hide its shortfall.
             return (step.client, run.verb.series) in self._reported
         if not _may_be_needless(step):
             return False
@@ -150,7 +155,7 @@ class Verbs:
         if step.plan.type not in REGISTERED_TYPES:
             return not self._moves.operation(step)
         if (lane := step.plan.lane) and not (lane.is_home or self._moves.can_move(lane)):
-            return True  # Without leftovers, nothing needs this account.
+            return True  # This lane only collects what an earlier move left, and there is nothing.
         if run.is_withdrawn and changes_seats(step) and self.candidates.is_current(run):
             return True
         if self._expels_unseated_candidate(run, step):
@@ -167,7 +172,7 @@ class Verbs:
         return is_unseated and step.plan.party in self._permissions.seated
 
     def review_seats(self, now_us: int) -> None:
-        """Go on after a change of the register, a candidate's progress, or a wait for a node."""
+        """Re-examine the steps that wait for a change of seats, or for a new node to catch up."""
         self.seats.review(now_us)
         for run in self.seats.pending:
             if run.taking_effect and run.taking_effect.absent:
@@ -178,7 +183,8 @@ class Verbs:
     # Results
 
     def on_offered(self, ticket: int, step: DispatchStep) -> None:
-        """Follow a submission. Those of no verb count too, as answers are matched by position."""
+        """Note that a step was handed to its client. Steps outside verbs are noted too, because a
+        client's answers are matched to its steps by their order."""
         self._clients[step.client].offered(ticket, step)
         self.purchases.on_offered(step)
         if step.plan.type == "VAULT_REPORT" and step.plan.is_scripted:
@@ -187,7 +193,7 @@ class Verbs:
                 self._reported.add((step.client, report.series))
 
     def on_answer(self, answer: Answer) -> None:
-        """Note a client's answer, before ``attempts`` does."""
+        """Handle a client's answer. This must be called before ``attempts`` handles it."""
         client = self._clients[answer.node]
         if isinstance(answer, records.Submitted):
             client.on_signed(answer.number)
@@ -213,8 +219,8 @@ class Verbs:
             self._progress.on_unpaused(answer.at_us)
 
     def _was_overtaken(self, step: DispatchStep, code: str) -> bool:
-        """Whether a refusal is due to a change of the seats, or of the balance that a move takes,
-        while the step was under way."""
+        """Whether a step was refused only because the seats, or the balance to move, changed while
+        it was under way. Such a step is tried again."""
         if step.plan.is_move and step.place is None and code in UNFUNDED:
             return step.operation != self._moves.operation(step)
         is_outdated = changes_seats(step) and self._permissions.ordered_us > step.sent_us
@@ -232,5 +238,5 @@ class Verbs:
 
 
 def _may_be_needless(step: DispatchStep) -> bool:
-    """Whether the plan has a step only in case the ledger's state calls for it."""
+    """Whether a step is planned only in case it is needed, such as a party's registration."""
     return step.plan.type in REGISTERED_TYPES or step.plan.is_move

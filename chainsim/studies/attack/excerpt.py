@@ -39,13 +39,14 @@ MAX_EVENTS: Final = 1_000_000
 
 
 class Excerpt(NamedTuple):
-    """The user's own steps that surround an attack, and the moment of the attacked request."""
+    """The part of the user's scenario that an attack needs: its steps (``context``), and the time
+    of the attacked request."""
 
     context: tuple[Step, ...]
     at_us: int
     verbs: tuple[Verb, ...] = ()
-    """The user's verbs: actions such as ``pay``, which stand for several transactions. They aren't
-    spelt out, since each of a verb's transactions depends on the one before it."""
+    """The user's actions of several transactions, such as ``pay``. They can't be turned into plain
+    steps, since each of their transactions depends on the one before it."""
 
     def send(self, party: str, body: AnyBody, *cosigners: str, after_us: int = 0) -> Step:
         """Build a step that is due ``after_us`` after the attack, and waits for no other."""
@@ -73,8 +74,9 @@ class Execution(NamedTuple):
 
 
 class ExcerptRun:
-    """A finished run of an excerpt's file. It is loaded from the text that the user gets, so that
-    ``chainsim run`` repeats it. Steps are numbered within the last workload."""
+    """Runs an excerpt, and keeps the results. It loads the same text that the user gets, so that
+    ``chainsim run`` repeats the run. An ``index`` counts the attack's own steps, the last
+    workload."""
 
     def __init__(self, text: str, honest: Collection[str], at_us: int) -> None:
         self.scenario: Final = _loaded(text)

@@ -1,10 +1,14 @@
 """Invariants of the components that PBFT and QBFT share, and helpers for each protocol's own.
 
-An invariant holds between any two events, whatever peers send. Each function yields a description
-of every violation that it finds. Most invariants say that no step is left undone once its condition
-holds. Resends and view changes make up for a missed step, so such a bug would otherwise only slow
-the chain down, and go unnoticed. Some functions try a step on a copy of a component, to see what it
-would send. Only the simulator evaluates invariants, and doing so changes no state.
+The simulator evaluates these on a replica's ``Core`` between any two events. They must hold
+whatever peers send. Each function yields a description of every violation, and changes no state.
+
+Most invariants say that the replica has taken every step whose condition holds. Resends and view
+changes make up for a missed step, so such a bug would otherwise only slow the chain down, and go
+unnoticed. Some functions *rehearse* a step on a copy of a component, to see what it would send.
+
+A STATUS is the periodic message in which a replica says what it has, so that peers resend the rest.
+Rule numbers refer to consensus/pbft/README.md.
 """
 
 from __future__ import annotations
@@ -41,11 +45,12 @@ CONVERSATION_ODDS: Final = 61
 The sample is chosen by the time modulo this number. A prime keeps it out of step with all timers.
 """
 _CHOICES: Final = 1009
-"""The time modulo this prime selects the exchange that ``rehearsals`` simulates."""
+"""The time modulo this prime selects which exchange ``wrong_answers`` simulates."""
 
 
 def promises(core: Core, **agreement: Any) -> Promises:
-    """The state that a replica must restore after a crash, with the protocol's ``agreement``."""
+    """The state that a replica must restore after a crash. ``agreement`` has the protocol's own
+    fields of ``Promises``, such as ``settled``, the slot up to which it signs no more votes."""
     own = core.checkpoints.own
     if not core.votes:  # without a member's key, it signs nothing more in this epoch
         agreement["settled"] = max(agreement["settled"], core.executed + core.parameters.window)
@@ -66,7 +71,7 @@ def is_sampled(core: Core) -> bool:
 
 
 def violations(core: Core, timers: Timers) -> Iterator[str]:
-    """Describe each broken invariant of the flags, of catching up and of checkpoints."""
+    """Describe each broken invariant of the replica's modes, timers, catch-up and checkpoints."""
     yield from illegal_combinations(core)
     is_fetching = core.transferring or core.transfer.backlog is not None
     if is_fetching:
@@ -109,15 +114,16 @@ def _trial_copy(component: Any) -> Any:
 
 
 def _transfer(core: Core) -> Iterator[str]:
-    """Describe each step of a state transfer that is left to its timer (rule 22)."""
+    """Describe each action of a state transfer that is possible now, but was left for a
+    time-out."""
     sources, target = core.transfer.sources, core.transfer.target
     for source in sources.open.values():
         if source in sources.refused or source in sources.without:
             yield f"waits for a piece from {source}, which cannot supply it (rule 22)"
-    # The members of a newly proven committee are asked only at the next step.
+    # After a change of the committee has been proven, its members are asked only at the next step.
     if target is not None and not core.configurations.boundaries:
         trial = _trial_copy(sources)
-        trial.asked.clear()  # its inner tables are the original's
+        trial.asked.clear()  # the copy is shallow, so don't share the original's inner tables
         if _effects(core, partial(trial.ask, target.sequence, core.transfer._missing())):
             yield "has not asked a free source for a missing piece (rule 22)"
 
@@ -129,10 +135,11 @@ def _unanswered(core: Core) -> Iterator[str]:
     if not stored:
         return
     status, trial = stored[core.executed % len(stored)], _trial_copy(core.catch_up)
+    # Remove every reason for the copy to stay silent: back-off, turn-taking and rate limit.
     trial.back_off = copy(trial.back_off)
     trial.back_off.end()
     trial.feed, trial.leases = _trial_copy(trial.feed), _trial_copy(trial.leases)
-    trial.feed.note(status)  # a FETCH-STATE may have named another height since
+    trial.feed.note(status)  # the peer may have reported another height since, in a FETCH-STATE
     trial.is_my_turn, trial.resend = lambda _now: True, lambda _before, _now: None
     trial._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
     effects = _effects(core, lambda: trial.on_status(status))
@@ -206,8 +213,8 @@ def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
 def withheld(
     core: Core, owed: Collection[Message], resend: Callable[[Status, Status], None]
 ) -> Iterator[str]:
-    """Simulate a peer that reports all messages in ``owed`` as missing, and describe each one that
-    the function ``resend`` fails to send to it."""
+    """Describe each message in ``owed`` that the replica would fail to resend to a peer that lacks
+    it. ``resend`` is the replica's handler; it takes the peer's previous and current STATUS."""
     if not owed or not core.others:
         return
     peer, slots = core.others[0], (SlotStatus(core.executed + 1, False, b"", b""),)
@@ -226,10 +233,11 @@ def withheld(
 def _wrong_resends(
     core: Core, owed: list[Message], resend: Callable[[Status, Status], None], empty: Status
 ) -> Iterator[str]:
-    """Simulate peers that report what this replica would, except for one kind of message. That kind
-    alone must be resent, and only after two such STATUS. ``empty`` reports no message at all."""
+    """Check that a replica resends exactly the kind of message that a peer lacks, and only if two
+    STATUS in a row say so. ``empty`` is a STATUS that reports no message at all."""
     changes, slots = mask_to_bytes(core.catch_up.view_changes()), core.catch_up.slots()
     full = replace(empty, view_changes=changes, slots=slots)
+    # A case is (the field that shows a gap, or "" if nothing may be resent; previous; current).
     cases = [("", full, empty), ("", empty, full)]
     for field in dict.fromkeys(map(_reported_in, owed)):
         if field == "view_changes":
@@ -259,8 +267,8 @@ def _reported_in(message: Message) -> str:
 def framed(
     core: Core, firsts: Iterable[Message], second: Message, proofs: tuple[Message, ...] = ()
 ) -> Iterator[str]:
-    """Describe each misbehaviour of which the replica could be convicted by pairing one of its own
-    messages in ``firsts`` with ``second``. Anyone can submit such a pair as evidence (rule 33)."""
+    """Check that an honest replica can't be framed: none of its messages in ``firsts``, paired with
+    ``second``, may pass as evidence of misbehaviour. Anyone can submit such a pair (rule 33)."""
     window, kinds = core.parameters.window, core._kinds
     rules = Rules(core.committee, window, core.authentic, core.valid_stable_proof, kinds)
     for first in (message for message in firsts if message.sender == core.id):

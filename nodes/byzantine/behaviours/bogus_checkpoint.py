@@ -1,4 +1,7 @@
-"""Signs CHECKPOINTs for states that never existed, and for heights not yet reached."""
+"""A Byzantine behaviour: signs CHECKPOINTs for invented states, and for heights not yet reached.
+
+It tests that honest validators neither take such a checkpoint as stable nor try to fetch its state.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,14 @@ LEAPS: Final = (1, 2, 3, 10, 1000)
 
 
 class BogusCheckpoint(Rewriter):
-    """Signs CHECKPOINTs with a false digest: one for all peers, or one per group. With a quarter of
-    the probability ``chance``, it also adds to a vote or STATUS a forged checkpoint far ahead, with
-    or without a forged proof."""
+    """Replaces the digest in each of the node's CHECKPOINTs with a false one.
+
+    With a quarter of the probability ``chance``, a STATUS or COMMIT is also followed by a
+    checkpoint far in the future, with or without a forged proof.
+    """
 
     NAME = "bogus-checkpoint"
-    DEED = "signed false summaries of the ledger"
+    DEED = "signed false summaries of the ledger"  # how the report describes the attack
     OPTIONS = ("groups", "chance")
     STOPPED_BY = (10, 22)  # the numbered PBFT rules that defend against it
 
@@ -46,7 +51,7 @@ class BogusCheckpoint(Rewriter):
         if not isinstance(message, Checkpoint) or message.sender != attacker.id:
             return [message]
         first, _ = attacker.halves()
-        # With groups, each group gets another false digest; ``salt`` makes the difference.
+        # If the scenario names groups of peers, the salt gives each group a different digest.
         salt = b"" if attacker.options.groups == () else bytes([to in first])
         return [self._vote(message.epoch, message.sequence, salt)]
 

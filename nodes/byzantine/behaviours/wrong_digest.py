@@ -1,4 +1,8 @@
-"""Sends a batch that doesn't match its digest, or a digest that belongs to no batch."""
+"""A Byzantine behaviour: sends a batch that doesn't match its digest, or a digest of no batch.
+
+The upper-case attributes, which the base class documents, describe the attack to searches and
+reports.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +43,7 @@ class WrongDigest(Rewriter):
 
     def _misnamed(self, vote: Vote) -> Message:
         if self.attacker.leader(vote.view) == self.attacker.id:
-            return vote  # for its own proposal, of which both groups know the digest
+            return vote  # the vote is for its own proposal, whose digest all peers know
         wrong = digest_of("nobody's", vote.digest)
         return self.attacker.sign(vote, digest=wrong)
 

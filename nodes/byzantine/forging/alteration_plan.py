@@ -14,9 +14,10 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.false_certificates import BUILDS
 from nodes.byzantine.forging.signed_parts import Key
 
-# ``alter-messages`` attacks a user's protocol whose JSON messages chainsim doesn't understand. The
-# protocol declares which fields are *mutable*: the sender's own claims, which it could falsify. A
-# *build* is a way to falsify a certificate; see ``false_certificates``.
+# The Byzantine behaviour ``alter-messages`` attacks a user's protocol whose JSON messages chainsim
+# doesn't understand. The protocol declares which fields are *mutable*: those that a sender could
+# falsify. A scenario may list the ``changes`` to make. A *build* is a way to falsify a certificate;
+# see ``false_certificates``.
 REPLAY: Final = "replay"
 ECHO: Final = "echo"
 ANOTHER: Final = "another"
@@ -45,7 +46,7 @@ to itself change too, so that it votes for its own false proposal. ``types = ["p
   with the peer's values.
 """
 ENDS: Final = ("min", "max")
-"""Further changes of a number. They are drawn only for a field whose range is declared."""
+"""Two more changes of a number. They are drawn only for a field whose range is declared."""
 FAR: Final = 1000
 """The approximate amount that the change ``far`` adds to a number."""
 PPM: Final = 1_000_000
@@ -57,7 +58,8 @@ AFFECTED: Final = 850_000
 EXTRA: Final = 250_000
 """Probability (ppm) of each extra deviation: replaying, withholding, adding the true message."""
 DRAWN_BUILDS: Final = (*BUILDS, "own-repeated", "own-added", "", "", "", "")
-"""The choices for one certificate. Some stay true, so that a receiver goes on to the next one."""
+"""The random choices for a certificate. "" keeps it valid, so that a receiver goes on to check the
+next certificate in the message."""
 
 
 class Plan:

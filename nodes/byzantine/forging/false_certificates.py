@@ -1,7 +1,8 @@
-"""Builds false certificates for ``alter-messages``, without forging another validator's vote.
+"""Builds false quorum certificates, to test whether a user's protocol validates them.
 
-Without ``changes``, several differently falsified copies precede a message with a certificate. The
-attacker never sends another validator's signature for something that it has not seen that validator
+The Byzantine behaviour ``alter-messages`` applies this to the protocol's JSON messages. It may, for
+example, fill a certificate with copies of the attacker's own vote. Signatures count as unforgeable:
+the attacker sends another validator's signature only on content that it has seen that validator
 sign.
 """
 
@@ -16,8 +17,10 @@ from nodes.byzantine.attacker import Draws
 from nodes.byzantine.base import remember
 from nodes.byzantine.forging.signed_parts import Entry, Key, Layout, containers, parts
 
-# The messages are JSON of a user's protocol. A *certificate* is a list or map of signers or votes
-# in such a message (see ``signed_parts``), and its *holder* is the object or list that contains it.
+# A *certificate* is a list or map of signers or of votes, and its *holder* is the object or list
+# that contains it. ``Layout.keys`` are the keys under which the protocol names signers. Under such
+# a key, as in {"round": 3, "by": ["v1", "v2"]}, all signers have signed the holder's other fields.
+# Under any other key, each signer has signed only its own vote. An ``Entry`` is (signer, item).
 BUILDS: Final = (
     "own-repeated",
     "own-alone",
@@ -44,7 +47,7 @@ another value. Each certificate in the field becomes:
   borrowed if the signers share one statement.
 """
 RECENT_CERTIFICATES: Final = 6
-"""The number of distinct certificates that are remembered for each shape."""
+"""The number of distinct certificates that are remembered for each set of field names."""
 RECENT_SIGNATURES: Final = 4096
 """The number of other validators' signatures that the attacker can reuse."""
 MAX_DEPTH: Final = 12
@@ -70,18 +73,18 @@ class Certificates:
         self._layout: Final = layout
         self._signatures: Final[dict[tuple[NodeId, bytes], None]] = {}
         self._recent: Final[dict[tuple[Key, ...], deque[dict[Key, Any]]]] = {}
-        """Recent certificates by shape (the names of their fields), each with the neighbouring
-        fields that its signers have signed."""
+        """Field names -> the recent certificates that have those fields. Each is stored together
+        with the fields of its holder that its signers have signed."""
 
     def learn(self, document: Any) -> None:
         """Remember the signatures and certificates in a message."""
         for signature in self._layout.signatures(document):
-            self._signatures.pop(signature, None)
+            self._signatures.pop(signature, None)  # so that it is stored as the newest
             remember(self._signatures, signature, None, RECENT_SIGNATURES)
         for holder in containers(document):
             for key in self._layout.certificates(holder):
                 signed = parts(holder) if key in self._layout.keys else {key: holder[key]}
-                if signed not in (recent := self._alike(holder, key)):
+                if signed not in (recent := self._same_shape(holder, key)):
                     recent.append(signed)
 
     def occur_in(self, key: Key, value: Any) -> bool:
@@ -107,12 +110,14 @@ class Certificates:
         # The fields that the attacker may alter without invalidating another validator's signature.
         alterable = [key for key in result if key != signer_key and key not in certificates]
         for key in certificates:
-            result |= self._rebuilt(value, key, recipe, depth)
+            result |= self._rebuild(value, key, recipe, depth)
             entries = layout.entries(key, result[key])
             foreign = [item for signer, item in entries if signer != own_id]
-            if foreign and key in layout.keys:
+            if foreign and key in layout.keys:  # other validators have signed the whole holder
                 alterable = []
-            elif foreign:  # a field that the votes don't repeat may be what they are about
+            elif foreign:
+                # The votes may implicitly sign a plain field of the holder that they don't repeat,
+                # such as the round. Only repeated fields and nested values stay alterable.
                 alterable = [
                     field
                     for field in alterable
@@ -125,12 +130,13 @@ class Certificates:
                 result[key] = recipe.alter(key, value[key])
         return result if isinstance(value, dict) else [*result.values()]
 
-    def _rebuilt(self, holder: Any, key: Key, recipe: Recipe, depth: int) -> dict[Key, Any]:
-        """The fields of ``holder`` that change if its certificate under ``key`` is rebuilt."""
+    def _rebuild(self, holder: Any, key: Key, recipe: Recipe, depth: int) -> dict[Key, Any]:
+        """Falsify the certificate ``holder[key]``, and return the fields of ``holder`` to
+        replace."""
         build = recipe.build(key)
         entries, quorum = self._layout.entries(key, holder[key]), self._committee.quorum
         if build.startswith("own-"):
-            own = self._own(self._draws.pick(entries), recipe, depth)
+            own = self._own_entry(self._draws.pick(entries), recipe, depth)
             foreign = [entry for entry in entries if entry[0] != self._own_id]
             others = foreign[: max(quorum, len(entries)) - 1]
             entries = {
@@ -143,8 +149,8 @@ class Certificates:
             entries = entries[: self._committee.safe_quorum - 1]
         elif build == "reversed":
             entries.reverse()
-        elif build and (other := self._another(holder, key)):
-            if key in self._layout.keys:
+        elif build and (other := self._pick_another(holder, key)):  # "borrowed" or "mixed"
+            if key in self._layout.keys:  # the signed fields must be borrowed with the signers
                 return other
             [borrowed] = self._layout.certificates(other).values()
             kept = dict(entries[:1] if build == "mixed" else ())
@@ -153,24 +159,25 @@ class Certificates:
             return {key: dict(entries)}
         return {key: [item for _, item in entries]}
 
-    def _own(self, model: Entry, recipe: Recipe, depth: int) -> Entry:
-        """An altered entry in the attacker's name, made from any signer's entry."""
+    def _own_entry(self, model: Entry, recipe: Recipe, depth: int) -> Entry:
+        """Copy any signer's entry, put the attacker's name on it, and alter its content."""
         own_id, (signer, item) = self._own_id, model
         if (signer_key := self._layout.signer_key(item)) is not None:
             item = item.copy()
             item[signer_key] = own_id
+        # In a plain list of signers, the item is just the name.
         return own_id, own_id if item == signer else self.falsified(item, recipe, depth + 1)
 
-    def _another(self, holder: Any, key: Key) -> dict[Key, Any]:
+    def _pick_another(self, holder: Any, key: Key) -> dict[Key, Any]:
         """Pick a different certificate of the same shape; empty if none was seen."""
         same = (parts(holder), {key: holder[key]})
-        others = [
-            certificate for certificate in self._alike(holder, key) if certificate not in same
-        ]
+        others = [seen for seen in self._same_shape(holder, key) if seen not in same]
         return self._draws.pick(others) if others else {}
 
-    def _alike(self, holder: Any, key: Key) -> deque[dict[Key, Any]]:
-        """The recent certificates with the same fields, such as prepares and commits."""
+    def _same_shape(self, holder: Any, key: Key) -> deque[dict[Key, Any]]:
+        """Return the recent certificates with the same field names as ``holder[key]``. A prepare
+        and a commit certificate usually qualify for each other."""
         first = next(iter(parts(holder[key]).values()))
+        # The "" separates the holder's field names from those of a vote.
         shape = (*(parts(holder) if key in self._layout.keys else ()), "", *parts(first))
         return self._recent.setdefault(shape, deque(maxlen=RECENT_CERTIFICATES))

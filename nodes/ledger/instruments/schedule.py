@@ -1,8 +1,10 @@
-"""The payment schedule of a series: coupon dates, payment days and record dates.
+"""The payment schedule of a bond series: coupon dates, payment days and record dates.
 
 A coupon is paid on its date or, if that is no business day, as the series' business-day rule says,
 with the amount unchanged. It belongs to the holders at the close of its record date, which is
 ``record_days`` business days before the payment. Redemption is paid with the last coupon.
+
+The argument ``closed`` holds the days on which the market is closed.
 """
 
 from __future__ import annotations
@@ -68,7 +70,8 @@ def _schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
 
 
 def ex_coupons(series: Series, closed: Closed, settlement: date) -> int:
-    """The number of coupons paid after ``settlement`` whose record date is before it."""
+    """Count the coming coupons that a buyer misses, because their record date precedes the
+    ``settlement`` of the purchase. This is 1 in an ex-coupon period, and normally 0."""
     day = payment_day(settlement, closed, "preceding")
     return sum(
         coupon.record_date < day and settlement < coupon.unadjusted
@@ -77,10 +80,10 @@ def ex_coupons(series: Series, closed: Closed, settlement: date) -> int:
 
 
 def first_coupon(series: Series, closed: Closed, due: date) -> int:
-    """The number of the first coupon that goes to the buyer in a deal that is due on ``due``.
+    """The number of the first coupon that goes to the buyer in a trade that settles on ``due``.
 
-    This is the only place that decides whether a deal is cum or ex coupon, so that accrued interest
-    (``accrued_e4``) is charged for the same coupons.
+    All code must use this to decide whether a trade is cum or ex coupon. That keeps the coupons
+    that the buyer gets consistent with the accrued interest that it pays (``bonds.accrued_e4``).
     """
     due = min(max(due, series.issue_date), series.maturity_date)
     return 1 + sum(day <= due for day in coupon_dates(series)) + ex_coupons(series, closed, due)

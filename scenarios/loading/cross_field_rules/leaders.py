@@ -1,8 +1,10 @@
 """Validates a scenario's choice of leaders.
 
 ``consensus.leaders`` may list the validators that are allowed to lead. A *variant*, a user's
-subclass of PBFT or QBFT, may also have its own rule for the order of leaders. That rule is tried
-here on the first validator set, so that its mistakes show before the run.
+subclass of PBFT or QBFT, may also declare its own function for the leader of each view. That
+function is called here on the initial validator set, so that its mistakes show before the run.
+
+The checks skip values that are not ``whole``, meaning that a field in them already has an error.
 """
 
 from __future__ import annotations
@@ -27,12 +29,12 @@ SELECTORS: Final = ("role:", "city:", "owner:", ALL_VALIDATORS)
 
 
 def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report a list of leaders, or a variant's order of them, that can't be followed."""
+    """Yield the errors in the list of leaders, or else in a variant's leader function."""
     problems = list(_list_problems(scenario))
     yield from problems
     if problems or not scenario.validators or not whole((scenario.consensus, scenario.validators)):
         return
-    if reason := _why_own_order_fails(scenario):
+    if reason := _leader_function_flaw(scenario):
         yield ScenarioError("consensus.protocol", f"its DECLARATION.leader {reason}")
 
 
@@ -52,7 +54,7 @@ def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         path = f"{PATH}[{index}]"
         if entry.startswith(SELECTORS):
             if not leaders_picked(scenario, entry):
-                yield ScenarioError(path, _picks_nobody(scenario, entry))
+                yield ScenarioError(path, _no_match_message(scenario, entry))
         elif entry == "primary" or ":" in entry:
             yield ScenarioError(
                 path, f"expected an id, role:ROLE, city:CITY or owner:NAME, got {quoted(entry)}"
@@ -61,7 +63,7 @@ def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             yield from unknown(path, "validator", entry, candidates)
 
 
-def _picks_nobody(scenario: Scenario, entry: str) -> str:
+def _no_match_message(scenario: Scenario, entry: str) -> str:
     kind = entry.partition(":")[0]
     selectors = (selector for node in seats(scenario) for selector in group_selectors(node))
     valid = dict.fromkeys(selector for selector in selectors if selector.startswith(kind))
@@ -71,17 +73,18 @@ def _picks_nobody(scenario: Scenario, entry: str) -> str:
     )
 
 
-def _why_own_order_fails(scenario: Scenario) -> str:
-    """Try a variant's rule on the first validators; return its flaw, or "" if none shows."""
+def _leader_function_flaw(scenario: Scenario) -> str:
+    """Call a variant's leader function for two rotations; return its flaw, or "" if none shows."""
     protocol = declared(scenario)
-    # A rule that only describes the variant, and that the replicas don't follow, is checked only
-    # if the scenario has a list of leaders.
+    # With ``follows_leader``, the replicas call the function, so it must work. Otherwise it only
+    # describes the variant's own code, and is tried only to see that it respects the list.
     must_honour_list = has_own_leader_rule(protocol) and scenario.consensus.leaders
     has_distinct_ids = len({node.id for node in scenario.validators}) == len(scenario.validators)
     if not (protocol.follows_leader or must_honour_list) or not has_distinct_ids:
         return ""
     committee = keyless_committee(scenario)
     for view in range(2 * committee.n):
+        # The function also gets the proposer of the last block, so try each possible one.
         try:
             named = [protocol.leader_of(committee, view, last) for last in ("", *committee.leaders)]
         except Exception as error:  # the user's own function, which may raise anything

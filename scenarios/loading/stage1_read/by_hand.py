@@ -5,7 +5,8 @@ A scenario's expectations were written for the unchanged run. Such a change ther
 aside*: it moves them to ``expect.advisory``, where they are still judged, but decide no exit code.
 
 The options reach the loader among the *overrides* (the ``--set`` values), as ``--validators=10``
-and ``--fault=LINE``, so that all code that passes overrides on supports them.
+and ``--fault=LINE``, so that all code that passes overrides on supports them. A fault's *line* is
+its short form, such as "crash v1". The *document* is the parsed TOML file.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
 OPEN_ENDED: Final = (SANDBOX, "programme")
-"""The shipped markets whose first workload goes on past added faults, and while a user watches."""
+"""The shipped scenarios whose first workload is lengthened to outlast any added fault."""
 
 VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
@@ -41,13 +42,13 @@ DURATION: Final = "--duration"
 LIMIT: Final = "--limit"
 """``--limit=TEXT`` adds an expectation. It comes last, so that the other options leave it alone."""
 LIVE: Final = "--live"
-"""``--live=45m`` sets a duration which, unlike a stated one, a late fault may extend."""
+"""``--live=45m`` sets the duration of a watched run. A fault that comes later may extend it."""
 DEFAULT_AT: Final = "5s"
 """The time at which an added fault begins, unless its line states one."""
 
 
 class Note(str):
-    """A message of the loader that says what an option did, and is no warning."""
+    """A message that tells the user what an option did. Unlike other messages, it is no warning."""
 
 
 def changed_by_hand(scenario: Scenario) -> Scenario:
@@ -98,16 +99,20 @@ class HandChanges:
         self._document: Final = document
         self._is_changed = False
         self._kinds: Final[dict[str, str]] = {}
+        """The line of each added fault -> its kind."""
         self._removed: list[Any] = []
+        """The ids of the validators that ``--validators`` has removed."""
         self.lines: Final[dict[str, str]] = {}
-        """The line of each added fault, by its path."""
+        """The path of each added fault, such as "faults[2]" -> its line."""
         self._limits: Final[dict[str, str]] = {}
+        """The path of each added limit -> its text."""
         self.load: Final[dict[str, str]] = {}
         """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
         self.notes: Final[list[str]] = []
 
     def apply(self, setting: Setting) -> bool:
-        """Apply an override if it is one of the options. Raises ``ScenarioErrors``."""
+        """Apply an override and return True if it is one of the options above; else return False.
+        Raises ``ScenarioErrors``."""
         option, value = setting.field, setting.value
         if option.startswith((FAULT, "faults[")):  # these need an array of tables
             self.read_fault_lines()
@@ -124,11 +129,12 @@ class HandChanges:
         elif option in (RATE, DURATION):
             self.load[option] = value
         else:
-            # A key that --set replaces is no longer the file's expectation.
+            # If --set replaces an expectation, drop the old one that was set aside.
             table, _, key = option.partition(".")
             if table == "expect":
                 table_at(self._document, "expect", "advisory").pop(key, None)
             return False
+        # The run has changed, so set the file's expectations aside.
         expect = self._document.setdefault("expect", {})
         if isinstance(expect, dict):  # the loader reports anything else
             moved = [key for key in ExpectAdvisory.__struct_fields__ if key in expect]
@@ -151,8 +157,8 @@ class HandChanges:
             limits.append(text)
 
     def read_fault_lines(self) -> None:
-        """Replace each text among the document's faults with its table. Like a table, and unlike
-        the option, it leaves the expectations in force. Raises ``ScenarioErrors``."""
+        """Parse the faults that the file itself writes as lines. Unlike ``--fault``, these leave
+        the expectations in force. Raises ``ScenarioErrors``."""
         if isinstance(self._document.get("faults"), str):
             self._document["faults"] = [self._document["faults"]]
         for index, fault in enumerate(array_at(self._document, "faults")):
@@ -168,12 +174,12 @@ class HandChanges:
             faults.append(table)
 
     def _read_fault(self, line: str) -> dict[str, Any]:
-        """The table of a fault's line. A new validator that it names joins the document."""
+        """Parse a fault's line. If it adds an unknown validator, add that node to the document."""
         from scenarios.loading.stage1_read.fault_line import fault_table
 
         validators: list[Any] = [node.get("id") for node in tables(self._document, "validators")]
-        # Positions of validators take precedence over the ids of nodes that join later, so the
-        # workloads that add those nodes are left out here.
+        # "v3" may be a position among the validators, or the id of a node that a workload admits
+        # later. The position must win, so the workloads are left out here.
         names = NodeNames.of_document({**self._document, "workload": []})
         table = names.in_fault(fault_table(line, DEFAULT_AT, validators))
         known = (*node_ids(self._document), "primary", None)
@@ -184,8 +190,8 @@ class HandChanges:
         return table
 
     def _resize(self, size: int) -> None:
-        """Drop the last validators, or add some. New ones get no role, because more exchanges, for
-        example, would change what the exchanges can do together."""
+        """Drop the last validators, or add some. New ones get no role, such as exchange, because
+        that would change how many validators the holders of that role control."""
         validators = tables(self._document, "validators")
         parties = tables(self._document, "genesis", "parties")
         taken = [*node_ids(self._document), *(party.get("id") for party in parties)]
@@ -209,7 +215,7 @@ class HandChanges:
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
         """Report the faults and leaders that name a validator which ``--validators`` removed.
 
-        Such a fault would hit only the client of the party with that name.
+        Such a fault would otherwise be accepted, and silently hit the party's client instead.
         """
         for index, name in enumerate(scenario.consensus.leaders or ()):
             if name in self._removed:

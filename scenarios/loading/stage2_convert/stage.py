@@ -1,9 +1,10 @@
-"""The second stage of loading a scenario: from the *document* (parsed TOML) to a typed
-``Scenario``.
+"""The second stage of loading a scenario: from parsed TOML (the *document*) to a ``Scenario``.
 
-``expand`` writes out the document's short forms, and reads its data files. ``convert`` then builds
-the structs field by field, and applies options such as ``--rate``. Both collect their errors, so
-that the user sees all at once.
+``expand`` rewrites the document's shorthands, such as ``validators = 4``, in their long form, and
+reads the data files (CSV or spreadsheets) that it names. ``convert`` then builds the structs field
+by field, and applies options such as ``--rate``. Both collect their errors, so that the user sees
+all at once. A *base* is a scenario that this one ``extends``. A *stored* scenario is the copy in a
+recorded run.
 """
 
 from __future__ import annotations
@@ -63,12 +64,12 @@ LoadBase = Callable[[Source], Scenario]
 
 
 class DataFiles:
-    """The summaries of a scenario's data files, and the warnings that concern no single one."""
+    """Collects a summary of each data file that is read, and general warnings between them."""
 
     def __init__(self) -> None:
         self.summaries: Final[list[FileSummary]] = []
         self._warnings: Final[dict[int, list[str]]] = {}
-        """The warnings by the number of files that were read before them."""
+        """Number of files read so far -> the warnings at that point, which keeps their order."""
 
     def add(self, finding: FileSummary | str) -> None:
         if isinstance(finding, FileSummary):
@@ -87,21 +88,26 @@ class DataFiles:
 
 
 class Expanded(msgspec.Struct, frozen=True, kw_only=True):
-    """A document in its long form, with the contents of its data files. The rewriters that it
-    holds can trace an error back to what the user wrote."""
+    """A document in its long form, with the contents of its data files. It keeps the objects that
+    rewrote it, so that later errors can be traced back to what the user wrote."""
 
     read: Read
     guess: older_schemas.DayGuess
+    """Guesses the length of a day, for files in an older format that don't state it."""
     short: ShortForms
     programmes: Programmes
+    """Expands the programmes of bond issuance into series and auctions."""
     placement: shorthands.CityPlacement
     earlier: EarlierReading
+    """Finds the amounts that an earlier release read differently, for a warning."""
     written_texts: dict[str, str]
+    """Path -> the string that the user wrote there."""
     is_day_stated: bool
     data_files: DataFiles
     typed_balances: int
     """The number of entries in ``genesis.balances`` before data files add theirs."""
     located_in_files: Located
+    """Adds the data file's name, line and column to errors in its values."""
     refused_paths: tuple[str, ...]
     """The paths of the data files and limits that could not be read."""
     errors: tuple[ScenarioError, ...]
@@ -109,7 +115,7 @@ class Expanded(msgspec.Struct, frozen=True, kw_only=True):
 
 class Converted(msgspec.Struct, frozen=True):
     """A scenario whose fields were converted one by one. If there are errors, an invalid field
-    has its default or ``FAILED``."""
+    has its default or the placeholder ``FAILED``."""
 
     expanded: Expanded
     notation: Notation
@@ -120,8 +126,8 @@ class Converted(msgspec.Struct, frozen=True):
 def expand(
     read: Read, guess: older_schemas.DayGuess, added_days: Raw | None, load_base: LoadBase
 ) -> Expanded:
-    """Write out the short forms, and read the data files. ``added_days`` is a workload that the
-    file lacks. Raises ``ScenarioErrors`` for a document that is unsafe to convert."""
+    """Write out the shorthands, and read the data files. ``added_days`` is a workload that opens
+    business days, if the file needs one. Raises ``ScenarioErrors`` if conversion can't follow."""
     request, document = read.request, read.document
     errors = [*read.errors, *expand_preset(document)]
     is_day_stated = "day" in table_at(document, "calendar")
@@ -138,7 +144,7 @@ def expand(
     placement = shorthands.CityPlacement(document)
     programmes = Programmes(document)
     programmes.declare_series()
-    errors += from_minor(document, minor_codes(document.get("genesis")), _series_places(read))
+    errors += from_minor(document, minor_codes(document.get("genesis")), _series_decimals(read))
 
     data_files = DataFiles()
     typed_balances = len(array_at(document, "genesis", "balances"))
@@ -171,14 +177,14 @@ def expand(
 def convert(expanded: Expanded) -> Converted:
     """Convert each field, and add the accounts, terms and auctions that need converted values."""
     read, short, programmes = expanded.read, expanded.short, expanded.programmes
-    # Data files can add scripts that define series, so their places are looked up again.
+    # Data files can add scripts that define series, so the decimals are looked up again.
     notation = Notation(
-        read.document, _series_places(read), expanded.data_files.fields, expanded.typed_balances
+        read.document, _series_decimals(read), expanded.data_files.fields, expanded.typed_balances
     )
     errors = [*expanded.errors, *notation.rewrite_bodies(), *notation.amounts.rewrite_verbs()]
     notation.times.add_default_times()
 
-    # A top-level key that the file already has there was not misplaced.
+    # Don't suggest moving a key to the top level if the file already has it there.
     homes = {
         key: tables
         for key, tables in _HOMES.items()
@@ -200,6 +206,7 @@ def convert(expanded: Expanded) -> Converted:
     errors += notation.times.bare_clock_problems(scenario, short.written_path)
     if not errors:
         _refuse_endless(scenario, read)
+        # ``by_hand`` holds the command line's options. Apply them, and fit the duration to them.
         scenario = load_options.apply(with_owners_resolved(scenario), read)
         scenario = lengthening.fit(
             scenario,
@@ -215,10 +222,10 @@ def convert(expanded: Expanded) -> Converted:
 
 
 def _refuse_endless(scenario: Scenario, read: Read) -> None:
-    """Raises ``ScenarioErrors`` for a run that is too long, before validation goes through its
-    days.
+    """Raises ``ScenarioErrors`` for a run that is too long. This comes early, because validation
+    would iterate over all its days.
 
-    A run that a test or a user stops may have any duration, and a stored run must always open.
+    A run that a test or a user stops may have any duration, and a stored run must always load.
     """
     if read.request.is_stored or not read.request.runs_to_end:
         return
@@ -229,11 +236,11 @@ def _refuse_endless(scenario: Scenario, read: Read) -> None:
 def _expand_workloads(
     read: Read, guess: older_schemas.DayGuess, added_days: Raw | None, load_base: LoadBase
 ) -> ShortForms:
-    """Make workloads of the steps, and state the business days on which they run."""
+    """Move the top-level ``steps`` into a workload, and fill in the timing of business days."""
     short = ShortForms(read.document)
     short.move_steps()
     short.name_commodities()
-    _state_clock(read, short, load_base)
+    _write_day_defaults(read, short, load_base)
     if added_days:  # last, so that the other workloads keep their random numbers
         read.document["workload"].append(added_days)
     if short.days_implied_by:
@@ -244,11 +251,12 @@ def _expand_workloads(
     return short
 
 
-def _state_clock(read: Read, short: ShortForms, load_base: LoadBase) -> None:
-    """Write the length of a day and the first day's start into the document.
+def _write_day_defaults(read: Read, short: ShortForms, load_base: LoadBase) -> None:
+    """Write the default length of a day, and the first day's start, into the document.
 
-    From schema 6 on (``real_clock``), a day has 24 hours and the first begins at time 0. A value
-    that a file inherits through ``extends`` keeps the meaning that it has in that base.
+    The defaults depend on a file's ``schema`` version. From 6 on (``real_clock``), a day has 24
+    hours and the first begins at time 0; before that, days are short. A file and its base may have
+    different versions, and what the file inherits then follows the base's version.
     """
     document = read.document
 
@@ -257,6 +265,7 @@ def _state_clock(read: Read, short: ShortForms, load_base: LoadBase) -> None:
         return meanings.real_clock
 
     def starts_at_zero(path: str) -> bool:
+        # Days that only the ``steps`` call for follow the file in which those steps are written.
         is_implied = short.written_path(path) == "steps"
         return has_real_clock(read.origin(short.days_implied_by if is_implied else path))
 
@@ -268,15 +277,15 @@ def _state_clock(read: Read, short: ShortForms, load_base: LoadBase) -> None:
     if has_real_clock(base):
         document["calendar"] = calendar | {"day": "24h"}
     elif Meanings.of(document).real_clock:
-        # A base that is incomplete by itself has no length of day, so the older guess applies.
+        # Take the day from the older base. If that can't be loaded alone, leave it to the guess.
         with suppress(ScenarioErrors):
             day_us = load_base(base).calendar.day
             document["calendar"] = calendar | {"day": show_duration(day_us)}
 
 
-def _series_places(read: Read) -> Decimals:
+def _series_decimals(read: Read) -> Decimals:
     """The decimal places of each series whose amounts may be written in major units."""
-    # Older stored scenarios are in minor units, even where a release kept a decimal point.
+    # Older stored scenarios are in minor units, even if they contain a decimal point.
     if read.request.is_stored and not Meanings.of(read.document).explicit_amounts:
         return {}
     return RawGenesis(read.document).series_places()

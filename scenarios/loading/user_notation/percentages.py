@@ -1,4 +1,4 @@
-"""Rewrites a scenario's percentages, and warns of those that were probably meant as fractions.
+"""Strips the percent signs in a scenario, and warns of numbers that were probably fractions.
 
 A bare number counts as percent, so ``coupon = 0.05`` is 0.05 %, where the user may have meant 5 %.
 """
@@ -17,19 +17,20 @@ from scenarios.values.units import (
 
 
 class PercentNotation:
-    """Rewrites the percentages of one document, and remembers the suspiciously small ones."""
+    """Reads the percentages of one scenario file, and remembers the suspiciously small ones."""
 
     def __init__(self, imported_rows: tuple[str, ...]) -> None:
-        """The paths of values from data files begin with one of ``imported_rows``."""
+        """``imported_rows`` are the path prefixes of values from data files, which get no
+        warning."""
         self._imported_rows: Final = imported_rows
         self._fractions: Final[dict[str, Decimal]] = {}
-        """Path -> a number of percent so small that it was probably meant as a fraction."""
+        """Path of a field -> its value, if that is so small that it is probably a fraction."""
         self._in_percent: Final[set[str]] = set()
-        """The paths of the auctions, or single rates, that get no warning: they have a yield so
-        negative that it can't be a fraction."""
+        """The paths of auctions and rates that are clearly in percent, and get no warning. A yield
+        of -0.3 must mean -0.3 %, so a bid of 0.1 in the same auction means 0.1 %."""
 
     def plain(self, value: Any, path: str) -> Any:
-        """The number of percent, without its percent sign."""
+        """Return the value without its percent sign, and note whether it is suspicious."""
         is_number = isinstance(value, Decimal) and value.is_finite()
         if is_number and value <= LOWEST_YIELD_FRACTION and not path.endswith(".spread"):
             self._in_percent.add(path.partition(".bids[")[0])
@@ -49,6 +50,8 @@ class PercentNotation:
 
 def _smallest_usual_percent(path: str) -> Decimal:
     """The percentage below which the field at ``path`` more likely contains a fraction."""
+    # Taxes and limits on shares are whole percentages. Spreads and the share of non-competitive
+    # bids (``ncb_share``) can be tiny. The rest are interest rates.
     if ".tax." in path or path.endswith(tuple(f".{name}" for name in SHARE_LIMITS.values())):
         return Decimal(1)
     return Decimal("0.05" if path.endswith((".spread", ".ncb_share")) else "0.25")

@@ -1,8 +1,9 @@
 """Turns the facts about a stall (an overlong wait) into the sections of the liveness report.
 
-The facts (``StallFacts``) say what was observed of a protocol whose messages the checks can't read:
-faults, messages, timers, and *claims* (values that the protocol states for the checks). Validators
-of which the same is true share one sentence, such as "No timer is pending at v1, v2."
+The checks can't interpret the messages of Raft or of a user's protocol, so they can't say why it
+stalled. Instead, the report lists what was observed (``StallFacts``): faults, messages, timers, and
+*claims* (key-value pairs that a node publishes for the checks, such as its vote). Validators of
+which the same is true share one sentence, such as "No timer is pending at v1, v2."
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ VALUE_LENGTH: Final = 40
 
 
 class Wording:
-    """The sentences for one set of facts."""
+    """Writes the report on one stall. Most methods yield the sentences of one section."""
 
     def __init__(self, facts: StallFacts, clock: Clock) -> None:
         self._facts: Final = facts
@@ -51,11 +52,11 @@ class Wording:
         """The headings that have entries, each with its sentences."""
         facts, recent = self._facts, self._at(self._facts.recent_us)
         parts = {
-            "Honest nodes that stand out": self._lapses(),
+            "Honest nodes that stand out": self._silent_nodes(),
             "History": self._history(),
-            "Byzantine acts": self._acts(),
-            f"Messages still sent after {recent}": self._ongoing(),
-            "Messages that honest nodes no longer send": self._stopped(),
+            "Byzantine acts": self._byzantine_acts(),
+            f"Messages still sent after {recent}": self._ongoing_messages(),
+            "Messages that honest nodes no longer send": self._stopped_messages(),
             f"Timers after {recent}": self._timers(),
             "Last claims": self._claims(),
             "Votes that differ": self._conflicts(),
@@ -64,22 +65,23 @@ class Wording:
         sections = (Section(title, _limited(list(lines))) for title, lines in parts.items())
         return tuple(section for section in sections if section.lines and facts.nodes)
 
-    def _lapses(self) -> Iterator[str]:
+    def _silent_nodes(self) -> Iterator[str]:
         """Name the honest nodes that sent nothing recently, or not what their peers sent."""
         facts, recent = self._facts, self._at(self._facts.recent_us)
         senders = {node for kind in facts.ongoing for node in kind.senders}
         if silent := [node.node for node in facts.nodes if node.node not in senders]:
             yield f"{names(silent)} sent nothing after {recent}."
-        lapses = _grouped(
+        unsent_kinds = _grouped(
             (node, kind.kind + ("" if last_us is None else f" (last at {self._at(last_us)})"))
             for kind in facts.ongoing
             for node, last_us in kind.lapsed
             if last_us is not None or node in senders
         )
-        for node, kinds in lapses.items():
+        for node, kinds in unsent_kinds.items():
             yield f"Unlike its peers, {node} sent no {' or '.join(kinds)} after {recent}."
 
     def _history(self) -> Iterator[str]:
+        """Yield sentences on the last decision, and on faults, restarts and leaders."""
         facts, at = self._facts, self._at
         last = f"The last decision was height {facts.height} at {at(facts.decided_us)}"
         quorum = f"a quorum is {facts.quorum}, with {plural(len(facts.nodes), 'honest node')} up"
@@ -104,48 +106,52 @@ class Wording:
         if facts.observed_us > facts.from_us:
             yield f"Messages, timers and claims before {at(facts.observed_us)} were not kept."
 
-    def _acts(self) -> Iterator[str]:
+    def _byzantine_acts(self) -> Iterator[str]:
         for acts in self._facts.acts:
             what = plural(acts.count, "act")
-            what += acts.kind and f" on {acts.kind} to {names(acts.receivers)}"
+            what += f" on {acts.kind} to {names(acts.receivers)}" if acts.kind else ""
             when = _span(self._at(acts.first_us), self._at(acts.last_us))
             yield f'{acts.node}: {what} at {when}, last "{cut(acts.last, NOTE_LENGTH)}".'
 
     def _faults(self, faults: Iterable[FaultPeriod]) -> str:
+        """List faults by kind, as in "crash (v1, v2) 2 times from 3 s to 9 s"."""
         listed = []
         for kind, periods in _grouped((f.behaviour or f.kind, f) for f in faults).items():
             nodes = names(sorted({node for period in periods for node in period.nodes}))
             end_us = max(period.until_us or 0 for period in periods)
-            when = f"from {self._at(periods[0].from_us)}" + f" to {self._at(end_us)}" * bool(end_us)
+            end = f" to {self._at(end_us)}" if end_us else ""
+            when = f"from {self._at(periods[0].from_us)}{end}"
             count = f"{len(periods)} times" if periods[1:] else ""
             listed.append(" ".join(filter(None, (kind, nodes and f"({nodes})", count, when))))
         return "; ".join(listed)
 
-    def _ongoing(self) -> Iterator[str]:
+    def _ongoing_messages(self) -> Iterator[str]:
         facts = self._facts
         honest = {kind.kind for kind in facts.ongoing if not kind.is_byzantine}
+        # A kind that honest nodes send too is described once; its Byzantine senders come last.
         shared = [kind for kind in facts.ongoing if kind.is_byzantine and kind.kind in honest]
         for kind in facts.ongoing:
             if kind not in shared:
-                yield " ".join(self._kind(kind))
+                yield " ".join(self._describe_kind(kind))
         received = (kind for kind in facts.ongoing if kind.reactions and kind not in shared)
         if unknown := [k.kind for k in received if k.answered_us is None and not k.is_one_way]:
             yield f"No response was ever seen to: {', '.join(unknown)}."
         for nodes, kinds in _grouped((kind.senders, kind.kind) for kind in shared).items():
             yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
 
-    def _kind(self, kind: OngoingKind) -> Iterator[str]:
+    def _describe_kind(self, kind: OngoingKind) -> Iterator[str]:
         """Yield sentences on one kind of message: its senders, the responses, and an example."""
-        # Senders that take turns are always at different terms or indexes, so those are shown only
-        # for a kind that is being repeated.
+        # Each sender's term and index matter only if it keeps repeating the same message. Otherwise
+        # they differ merely because the nodes last sent at different times.
         senders = _senders(kind.last) if kind.is_repeated else names(kind.senders)
         to_all = all(node.node in kind.receivers for node in self._facts.nodes)
         to = "" if to_all else f" to {names(kind.receivers)}"
-        count = f"{kind.count:,}" + ", mostly repeats," * kind.is_repeated
-        yield f"{kind.kind}: {count} from {'Byzantine ' * kind.is_byzantine}{senders}{to}."
+        count = f"{kind.count:,}, mostly repeats," if kind.is_repeated else f"{kind.count:,}"
+        yield f"{kind.kind}: {count} from {'Byzantine ' if kind.is_byzantine else ''}{senders}{to}."
+        # ``reactions`` pairs each running receiver with the kinds that it sent in response.
         if responses := sorted({name for _, kinds in kind.reactions for name in kinds}):
             others = names(node for node, kinds in kind.reactions if not kinds)
-            yield f"Response: {', '.join(responses)}{f', but not by {others}' * bool(others)}."
+            yield f"Response: {', '.join(responses)}{f', but not by {others}' if others else ''}."
         elif not kind.reactions:
             yield "None reached a running honest node."
         elif kind.answered:
@@ -154,17 +160,17 @@ class Wording:
             yield f"No response since {self._at(kind.answered_us)}."
         yield f"Last from {kind.last[0].sender}: {kind.last[0].content}"
 
-    def _stopped(self) -> Iterator[str]:
+    def _stopped_messages(self) -> Iterator[str]:
         from_us, earlier = self._facts.from_us, []
         for kind in sorted(self._facts.stopped, key=lambda kind: kind.last[0].at_us):
             if shown := [last for last in kind.last if last.at_us >= from_us]:
-                yield f"{kind.kind}: {'; '.join(self._ended(shown))}"
+                yield f"{kind.kind}: {'; '.join(self._describe_last(shown))}"
             else:
                 earlier.append(kind.kind)
         if earlier:
             yield f"{', '.join(earlier)}: none since {self._at(from_us)}"
 
-    def _ended(self, messages: list[LastMessage]) -> Iterator[str]:
+    def _describe_last(self, messages: list[LastMessage]) -> Iterator[str]:
         """Yield clauses on the last messages of a kind that is no longer sent (latest first)."""
         when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
         yield f"last from {_senders(messages)} at {when}"
@@ -177,6 +183,7 @@ class Wording:
         yield messages[0].content
 
     def _timers(self) -> Iterator[str]:
+        """Yield a sentence for each timer name, and the network's delays to compare them with."""
         facts = self._facts
         if idle := [n.node for n in facts.nodes if not any(t.is_pending for t in n.timers)]:
             yield f"No timer is pending at {names(idle)}."
@@ -189,12 +196,12 @@ class Wording:
         if facts.delay_us:
             median, longest = map(seconds, facts.delay_us)
             line = f"For comparison, a message took {median} (median), at most {longest}"
-            line += f"; a disk sync at most {seconds(facts.sync_us)}" * bool(facts.sync_us)
-            line += f"; links lost {percent(facts.loss_ppm, PPM)}" * bool(facts.loss_ppm)
+            line += f"; a disk sync at most {seconds(facts.sync_us)}" if facts.sync_us else ""
+            line += f"; links lost {percent(facts.loss_ppm, PPM)}" if facts.loss_ppm else ""
             yield f"{line}."
 
     def _last_set(self, timer: TimerFacts) -> str:
-        """The time at which a timer was last set, if it has fired for the last time."""
+        """The time at which a timer was last set, if it has fired and was not set again."""
         return self._at(timer.set_us or 0) if timer.state == "fired" else ""
 
     def _timer(self, group: dict[NodeId, TimerFacts]) -> str:
@@ -202,7 +209,7 @@ class Wording:
         timers = list(group.values())
         times = sorted(timer.at_us for timer in timers)
         when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
-        trigger += timers[0].sender and f" from {timers[0].sender}"
+        trigger += f" from {timers[0].sender}" if timers[0].sender else ""
         state = {
             "firing": "keeps firing",
             "postponed": f"never fires, being set again on {trigger}",
@@ -222,6 +229,7 @@ class Wording:
         return f"at {names(group)} it {state}"
 
     def _claims(self) -> Iterator[str]:
+        """Yield each node's last claims, with those that most nodes share first."""
         holders = _grouped((claim, n.node) for n in self._facts.nodes for claim in n.claims)
         groups = _grouped((tuple(nodes), claim) for claim, nodes in holders.items())
         for nodes in sorted(groups, key=lambda nodes: (-len(nodes), nodes)):
@@ -237,6 +245,7 @@ class Wording:
             yield f"{cut(conflict.key, VALUE_LENGTH)}: {'; '.join(_limited(sides))}"
 
     def _request(self) -> Iterator[str]:
+        """Yield sentences on where the waiting requests went, and which messages carried them."""
         if (request := self._facts.request) is None:
             return
         subject = "The request was" if request.count == 1 else f"{request.count:,} requests were"

@@ -1,7 +1,8 @@
 """Puts the items of the dashboard's market view into words, with the report's amounts and names.
 
-An *item* is an entry of a list: a payment, a trade or a coupon with its ``rows`` of settlements, or
-only a *step* (a planned transaction) if it moves no value, as a bid does.
+An *item* is one entry in the view's lists. A payment, a trade or a coupon has ``rows``, one for
+each settlement. An item that moves no value, such as a bid, has only a ``step``: a planned
+transaction. A ``Market`` is the state of the market at the moment that is shown.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from scenarios.verbs.spec import NEEDLESS
 LABELS: Final[dict[State, str]] = {
     "overdue": "overdue",
     "failed": "failed",
-    # Not "held up": the report uses that for what waits longer than in the run without faults.
+    # "Held up" is avoided, because the report uses it only for delays that a fault caused.
     "held": "waiting",
     "late": "late",
     "on_time": "settled",
@@ -46,7 +47,7 @@ def value(market: Market, items: Iterable[Item]) -> str:
 
 
 def harm(market: Market) -> str:
-    """The value that is overdue, has failed or waits; empty if there is none."""
+    """Sums up the value that is overdue, has failed or is waiting; empty if there is none."""
     states: list[State] = ["overdue", "failed", "held"]
     amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
     return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
@@ -96,7 +97,7 @@ def _step(market: Market, step: RequestRow) -> str:
         return f"{market.name(sender)} sends {step.type}"
     body, name = body_of(step.plan), market.name(sender)
     if step.plan.is_move and isinstance(body, Transfer | ForcedTransfer):
-        # A move takes an investor's holding to a new custodian. Its amount is not planned.
+        # An investor's move to a new custodian takes the whole holding, so the plan has no amount.
         return f"move of {body.amount.asset} from {body.source} to {body.target}"
     return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
 
@@ -111,7 +112,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
     """The (text, style) that tells how an item ended."""
     if not item.rows:
         assert item.step is not None
-        if item.step.code == OK and not item.step.succeeded:
+        if item.step.code == OK and not item.step.succeeded:  # the client's receipt was false
             return "not in the chain", "warn"
         if item.step.reason == NEEDLESS:
             return ("withdrawn" if _is_vote_of_admission(item.step) else "not needed"), "dim"
@@ -136,7 +137,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
 def obstacle(market: Market, item: Item) -> str:
     """Says what a waiting item waits for, such as ``waits for Bank A (down)``."""
     step = item.step
-    # No transaction for the item is due yet, so report the last attempt, if there was one.
+    # If no transaction for the item is due yet, report the last attempt, if there was one.
     if step is None or step.due_us > market.table.until_us:
         attempt = item.rows[0].plan.attempt
         return (
@@ -154,12 +155,14 @@ def obstacle(market: Market, item: Item) -> str:
         return f"refused ({step.code or step.reason})"
     # The step has no result yet. Follow the steps that it waits for, to the first obstacle.
     for earlier in _awaited(market, step):
+        # A step can be blocked by its own client, or by another party's that it depends on.
         absent = "" if earlier.step is None else market.absent.get(earlier.step, "")
         for client in (earlier.client, absent):
             if (party := market.parties.get(client)) and party.absence:
                 return f"waits for {market.name(party.id)} ({party.absence})"
         if earlier.offered_us is not None and earlier.open:
             return "waits for the validators"
+        # ``admit`` names the node that a change of validators adds; it must sync before the vote.
         verb = earlier.plan and earlier.plan.verb
         if verb and verb.spec.admit in market.candidates:
             return f"waits for {verb.spec.admit} to catch up"

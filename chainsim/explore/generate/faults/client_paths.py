@@ -1,9 +1,12 @@
-"""Varies the path between clients or observers and the validators: its route, load and quality.
+"""Adds random stress to the clients' side of a scenario, for the search that ``explore`` runs.
 
-A random search needs this because its other link faults name only validators, and its shipped
-scenarios send small requests directly. An *entry node* passes a client's requests on to the
-validators, and an *observer* follows the chain without voting. ``has_room`` says whether a run may
-be given more load.
+The search's other link faults affect only validators, and the shipped scenarios send small requests
+directly. So each ``with_…`` function here sometimes adds what would otherwise go untested. An
+*entry node* relays a client's requests to the validators. An *observer* follows the chain without
+voting.
+
+A ``Draw`` holds the random ``stream``, the allowed faults (``model``), and the validators with
+their protocol and time-out (``cast``). ``has_room`` says whether a run may be given more load.
 """
 
 from __future__ import annotations
@@ -28,8 +31,8 @@ from scenarios.workload.transfers import Transfers
 ENTRY_CHANCE: Final = 150_000
 """Probability (ppm) that clients send through entry nodes; doubled if an observer can be one."""
 DAMAGE_CHANCE: Final = 150_000
-"""Probability (ppm) that links of clients and observers damage messages; doubled with entry nodes,
-whose single answer a client accepts."""
+"""Probability (ppm) that links of clients and observers damage messages. It is doubled with entry
+nodes, because a client then relies on a single answer."""
 PAYLOAD_CHANCE: Final = 40_000
 """Probability (ppm) that requests are large."""
 BACKLOG_CHANCE: Final = 60_000
@@ -45,7 +48,7 @@ MAX_LOADED: Final = 5
 
 
 def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
-    """Sometimes let clients send through entry nodes, of which the first may be observers."""
+    """Sometimes let clients send through entry nodes: observers first, then the validators."""
     if scenario.clients is not None or not has_room(scenario, draw.model):
         return scenario
     stream, observers = draw.stream, [node.id for node in followers(scenario)]
@@ -82,7 +85,7 @@ def with_damaged_links(draw: Draw, scenario: Scenario) -> Scenario:
 
 
 def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
-    """Occasionally pad the requests, so that blocks are full by their bytes."""
+    """Occasionally pad the requests, so that blocks reach their limit on bytes."""
     clients = scenario.clients or ClientSettings()
     if clients.payload_bytes or not _carries_large_blocks(draw, scenario):
         return scenario
@@ -98,7 +101,7 @@ def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
 
 def _carries_large_blocks(draw: Draw, scenario: Scenario) -> bool:
     """Whether every validator can send a full block to the others in a quarter of a time-out."""
-    if conduct(scenario).relays:  # then each of them sends every block
+    if conduct(scenario).relays:  # every validator forwards every block, which is too much traffic
         return False
     slowest_bps = min(node.bandwidth or scenario.network.bandwidth for node in scenario.validators)
     bits = 8 * LARGE_PER_BLOCK * MAX_PAYLOAD_BYTES * (len(draw.cast.ids) - 1)
@@ -108,7 +111,7 @@ def _carries_large_blocks(draw: Draw, scenario: Scenario) -> bool:
 def with_backlog(draw: Draw, scenario: Scenario) -> Scenario:
     """Occasionally add a burst of transfers that is large enough for flow control to act."""
     consensus, timeout_us = scenario.consensus, draw.cast.timeout_us
-    # The smallest limits promise progress only under the load for which they were drawn.
+    # Random ``limits`` on buffers suit only the original load; a burst could stall the network.
     if consensus.limits or scenario.clients or not has_room(scenario, draw.model):
         return scenario
     if len(draw.cast.ids) > MAX_LOADED:

@@ -1,11 +1,13 @@
-"""Draws observers, and faults of the nodes without a vote: observers and clients.
+"""Adds random observers to a scenario, and random faults of observers and clients, for ``explore``.
 
 A *full* observer executes every block. A *light* observer only asks validators for proofs of
-checkpoints, balances and receipts, which a Byzantine validator may forge. A *change* names one
-alteration of a message field; each dot in its name is one level of nesting.
+checkpoints, balances and receipts. A Byzantine validator may forge those, by sending copies with
+one field altered. Such a *change* is named by the field's path, with a dot for each level of
+nesting.
 
-All this is added to a scenario whose other faults are drawn already, from separate random streams.
-All these faults end, and only a validator that forges proofs counts against f.
+``base`` is the user's scenario, and ``scenario`` already has its other random faults. A ``Draw``
+holds the random ``stream``, the allowed faults (``model``), and the validators and timing
+(``cast``). All faults added here end, and only a validator that forges proofs counts against f.
 """
 
 from __future__ import annotations
@@ -38,7 +40,7 @@ from scenarios.support.rng import PPM, Stream
 from scenarios.values.client_ids import client_id
 
 FAULT_ON: Final = "fault-on:"
-"""The prefix of the names under which a search counts the kinds of node that its faults hit."""
+"""The prefix of the names in a search's coverage report, which counts the kinds of node hit."""
 NODE_KINDS: Final = ("validator", "client", "observer", "light-observer")
 """The kinds of node that a fault can hit. An ``observer`` is a full one."""
 FULL: Final = "follower"
@@ -59,12 +61,12 @@ KINDS: Final = ("crash", "crash", "restart", "power-loss", "isolate", "pause")
 FORGERS: Final = ("false-proofs", "wrong-field")
 """The behaviours that forge proofs, unless the fault model names others."""
 FORGED_COPIES: Final = 12
-"""The number of altered copies that accompany a proof. The first to arrive counts, so their order
-is random too."""
+"""The number of altered copies that are sent with a proof. Their order is random, because the
+receiver acts on the first to arrive."""
 FORGED_ANSWERS_CHANCE: Final = 500_000
 """Probability (ppm) that a run with a light observer and a Byzantine validator gets
-``FURTHER_OBSERVERS`` more light observers."""
-FURTHER_OBSERVERS: Final = 8
+``EXTRA_OBSERVERS`` more light observers."""
+EXTRA_OBSERVERS: Final = 8
 _Types = tuple[type[Message], ...]
 _LIGHT_PROOFS: Final[_Types] = (StateProof, Headers, BalanceProof, *[ReceiptProof] * 3)
 _CLIENT_PROOFS: Final[_Types] = (StateProof, Reply)
@@ -73,7 +75,7 @@ _EVENTS: Final = {
     "observer": {"executed": 8, "persisted": 16, "checkpoint-stable": 2},
     "light-observer": {SENT: 12},
 }
-"""For each kind of node: the events that a fault may wait for, and their largest count."""
+"""Kind of node -> {event that may trigger a fault: the latest occurrence that may be chosen}."""
 
 
 def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
@@ -89,12 +91,12 @@ def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
 
 def node_kinds_drawn(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The coverage names, such as ``fault-on:client``, of the node kinds that faults may hit."""
-    others = NODE_KINDS[1:] if _takes_observers(base) else ("client",)
+    others = NODE_KINDS[1:] if _can_add_observers(base) else ("client",)
     is_drawn = not set(KINDS).isdisjoint(drawn_kinds(model))
     return tuple(FAULT_ON + kind for kind in ("validator", *(others if is_drawn else ())))
 
 
-def _takes_observers(base: Scenario) -> bool:
+def _can_add_observers(base: Scenario) -> bool:
     """Whether observers can be added to ``base`` without one of its own faults hitting them."""
     taken = {*client_parties(base), *(node.id for node in (*base.validators, *base.observers))}
     return (
@@ -110,15 +112,15 @@ def _takes_observers(base: Scenario) -> bool:
 
 
 def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario:
-    """Sometimes add observers to a scenario drawn from ``base``, and faults of them and clients."""
+    """Sometimes add observers to the scenario, and faults of observers and clients."""
     stream, kinds = draw.stream, [kind for kind in KINDS if kind in drawn_kinds(draw.model)]
     # ``draw.changes`` are the drawn changes of the validator set.
     odds = 2 if draw.changes else 1
     added: list[Observer] = []
     city = stream.pick(scenario.validators).city
-    if _takes_observers(base) and stream.chance(FULL_CHANCE):
+    if _can_add_observers(base) and stream.chance(FULL_CHANCE):
         added.append(Observer(id=FULL, city=city))
-    if _takes_observers(base) and stream.chance(odds * LIGHT_CHANCE):
+    if _can_add_observers(base) and stream.chance(odds * LIGHT_CHANCE):
         light = Observer(id=LIGHT, city=city, light=True, watch=watched(stream, base))
         if stream.chance(SHORT_TRUST_CHANCE):
             light = replace(light, max_age=draw.cast.timeout_us * stream.between(1, 4))
@@ -137,17 +139,17 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
         for _ in range(stream.between(1, 3)):
             some = stream.sample(clients, stream.between(1, len(clients)))
             faults += _outage(draw, stream.pick(kinds), "client", tuple(sorted(some)))
-    # On a slow network, an observer that is also misled may chase empty blocks for a long time.
+    # Forge nothing on a slow network: a misled observer could lag behind there for a long time.
     lights = () if is_slow(scenario) else tuple(node.id for node in light_observers(scenario))
     faults += _forgeries(draw, scenario.faults[len(base.faults) :], lights)
     return replace(scenario, faults=(*scenario.faults, *faults))
 
 
 def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
-    """Sometimes let the Byzantine validators forge their answers to further light observers.
+    """Sometimes add more light observers, to which the Byzantine validators send forged proofs.
 
-    An observer never asks a validator again once it has caught it, so each tests a single check.
-    Every added observer therefore gets other forgeries.
+    An observer never again asks a validator that it has caught forging, so one observer tests only
+    one forgery. Each added observer therefore gets different ones.
     """
     stream, known = draw.stream, possible(behaviours_of(draw.model), draw.cast.protocol)
     forgers = [fault.selectors()[0] for fault in scenario.faults if fault.kind == BYZANTINE]
@@ -159,9 +161,9 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
     if "mangle" not in drawn_kinds(draw.model) or not stream.chance(FORGED_ANSWERS_CHANCE):
         return scenario
     added, faults = list[Observer](), list[Fault]()
-    for number in range(2, 2 + FURTHER_OBSERVERS):
+    for number in range(2, 2 + EXTRA_OBSERVERS):
         added.append(replace(first, id=f"{LIGHT}-{number}"))
-        # The verifiers of proofs lie behind the fields that are nested most deeply.
+        # Alter deeply nested fields, because only those reach the code that verifies a proof.
         changes = [name for name in changes_of(stream.pick(_LIGHT_PROOFS)) if name.count(".") > 1]
         some = tuple(stream.sample(changes, FORGED_COPIES))
         for node in dict.fromkeys(forgers) if some else ():
@@ -169,17 +171,17 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
             faults.append(
                 ByzantineFault(node=node, behaviour="wrong-field", changes=some, receivers=to)
             )
-    faults.append(_left_to(draw, forgers, tuple(node.id for node in added)))
+    faults.append(_drop_honest_proofs(draw, forgers, tuple(node.id for node in added)))
     observers = (*scenario.observers, *added)
     return replace(scenario, observers=observers, faults=(*scenario.faults, *faults))
 
 
-def _left_to(draw: Draw, forgers: Collection[str], lights: tuple[str, ...]) -> Fault:
-    """Keep the honest validators' proofs of checkpoints from light observers for a while. An
-    observer goes on asking the validator that proved the checkpoint."""
+def _drop_honest_proofs(draw: Draw, forgers: Collection[str], lights: tuple[str, ...]) -> Fault:
+    """A fault that drops the honest validators' checkpoint proofs to light observers for a while.
+    An observer keeps asking whichever validator proved its checkpoint, which is then a forger."""
     cast = draw.cast
     honest = tuple(id_ for id_ in cast.ids if id_ not in forgers)
-    # Business may go on for days, and no idle time is skipped while an observer lags.
+    # Limit the time: business may last for days, and a run is slow while an observer lags.
     for_us = min(cast.busy_us, MAX_LOAD_TIMEOUTS * cast.timeout_us)
     return Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, at=1, for_=for_us)
 
@@ -201,15 +203,16 @@ def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
 
 
 def honest_clients(scenario: Scenario) -> list[str]:
-    """The honest clients whose parties own an account or send plain requests."""
+    """The honest clients that have something to send: those with an account, or with a workload of
+    plain requests."""
     owners = {*(account.owner for account in merged(scenario).accounts), *plain_clients(scenario)}
     owners -= hostile_parties(scenario)
     return [node for node, party in client_targets(scenario).items() if party in owners]
 
 
 def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> list[Fault]:
-    """Draw a temporary fault of ``nodes``, often at one of their own steps. A crash may tear a
-    write, or wipe the disk of a client."""
+    """Draw a temporary fault of ``nodes``, at a random time or at an event such as a write. A crash
+    may also tear a write, or wipe the disk of a client."""
     stream = draw.stream
     fields: dict[str, Any] = {"nodes": nodes}
     fields["downtime" if kind == "restart" else "for_"] = draw.length_us()
@@ -245,10 +248,11 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
     may_add = may_add and stream.chance(PPM // 2)
     if has_light and may_add and not byzantine and (forger := draw.forger(draw.cast.ids)):
         byzantine[forger] = None
-    if has_light and may_add and draw.budget > 0:  # an observer must remember both
+    # A second forger tests that an observer remembers both.
+    if has_light and may_add and draw.budget > 0:
         byzantine[draw.make_byzantine()["node"]] = None
     if has_light and byzantine and "mangle" in drawn_kinds(draw.model) and stream.chance(PPM // 2):
-        faults.append(_left_to(draw, byzantine, lights))
+        faults.append(_drop_honest_proofs(draw, byzantine, lights))
     for node in byzantine if has_light or draw.changes else ():
         # A validator that is caught is not asked again, so each forges one type of message.
         kind = stream.pick(types)

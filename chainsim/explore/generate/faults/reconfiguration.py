@@ -1,10 +1,12 @@
-"""Draws faults that change the validator set or its keys: joins, removals, licence revocations, key
-rotations and proactive recovery (rebooting validators in turn).
+"""Generates random faults that change the validator set or its keys, for ``explore``.
 
-Changes that the ledger must refuse (PBFT rules 26 to 28) are drawn too, such as overlapping changes
-or a set of three. Changes that would make the scenario invalid are not. ``draw.budget``, the number
-of validators that may still become Byzantine, shrinks with f, so that it holds in every validator
-set that the run can reach.
+These are joins, removals, licence revocations, key rotations and proactive recovery (rebooting
+validators in turn). Changes that the ledger must refuse are included, such as overlapping ones, or
+one that leaves three validators. Changes that would make the scenario invalid are not.
+
+A ``Draw`` holds the random stream, the validators (``cast``) and the ``changes`` so far. Its
+``budget`` is the number of validators that may still become Byzantine. A removal that lowers f
+lowers the budget too, so that no validator set of the run has more than f Byzantine members.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""The search strategy ``ledger``, which runs shuffled transactions on one ledger, without a
-network.
+"""The ``explore`` strategy ``ledger``: random tests of one ledger, without network or consensus.
 
-This module draws a seed's scenario and transactions; ``sweep.ledger_run`` executes them.
-Transactions with the same time form a block. Only ``market`` workloads, which plan random deals,
-are disturbed. ``as_script`` lists the resulting transactions in a scenario that gives the same
-blocks again, so that a failure can be saved and shrunk.
+This module derives a scenario and its transactions from a seed; ``sweep.ledger_run`` executes them.
+A ``market`` workload plans random trades and payments, which are then randomly delayed, repeated
+and altered (``disturbed``). Other workloads run as planned. Transactions with the same time form a
+block. ``as_script`` writes the transactions into a scenario, so that a failure can be saved and
+shrunk.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ LEDGER: Final = "ledger"
 TOKEN: Final = "TOKEN"
 """The name of an extra currency, with a random number of decimals."""
 FREEZERS: Final = ("sbp", "pvara")
-"""The roles that may freeze a balance: the central bank and the licensing authority."""
+"""The roles that may freeze a balance: the central bank (SBP) and the licensing authority
+(PVARA)."""
 
 
 def has_market(scenario: Scenario) -> bool:
@@ -61,7 +62,7 @@ def has_market(scenario: Scenario) -> bool:
 
 def seeded(base: Scenario, seed: int) -> Scenario:
     """Return ``base`` with ``seed`` and no faults; a market scenario also gets random policies."""
-    # A ledger alone has no votes, and a check that counts them would raise a false alarm.
+    # Without consensus there are no votes, so a check that counts votes would fail wrongly.
     checks = tuple(name for name in base.expect.checks or () if not reads_consensus(name))
     expect = Expect(refusals="ignore", checks=checks or None)
     scenario = replace(base, seed=seed, faults=(), expect=expect)
@@ -69,7 +70,7 @@ def seeded(base: Scenario, seed: int) -> Scenario:
 
 
 def ledger(base: Scenario, seed: int) -> Scenario:
-    """Return ``base`` with ``seed`` and no faults; a market scenario also gets a random genesis.
+    """Like ``seeded``, but a market scenario also gets a random validator count and genesis.
 
     Applied to its own result with the same seed, it changes nothing.
     """
@@ -79,12 +80,17 @@ def ledger(base: Scenario, seed: int) -> Scenario:
     scenario = resized(scenario, max(len(scenario.validators), stream.pick((4, 5, 6, 7))))
     varied = scenario if stream.chance(PPM // 2) else _with_other_genesis(scenario, stream)
     varied = with_latest_rules(varied)
+    # Fall back to the unvaried genesis if the random one is invalid.
     return scenario if varied is scenario or problems(varied) else varied
 
 
 def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
-    """Randomise the genesis: an older rules version or else taxes and a token, plus a small request
-    window, a holiday, regulations and a frozen balance."""
+    """Randomise the genesis, to reach rarely used code in the ledger.
+
+    It may get an older version of the ledger's rules, or else withholding tax and an extra
+    currency. It may also get a small limit on each client's outstanding requests, a holiday,
+    regulations in force, and a frozen balance.
+    """
     # ``spec`` is the genesis together with everything that it includes.
     genesis, start, spec = scenario.genesis, scenario.calendar.start, merged(scenario)
     assert isinstance(genesis, GenesisSpec)
@@ -143,19 +149,22 @@ def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission
 
 def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scenario:
     """Replace a scenario's workloads by one script of the transactions in ``plan`` (default: all).
-    When simulated, each block's steps wait for the results of the earlier blocks."""
+    Each block's transactions wait for the results of earlier blocks, which keeps their order."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     if plan is None:
         plan = planned(scenario, make_genesis(scenario, keys), keys)
     steps = tuple(step_of(replace(submission, ordering="round"), keys) for submission in plan)
-    scenario = replace(scenario, genesis=_explicit(scenario), explore=None)
+    scenario = replace(scenario, genesis=_genesis_with_rates(scenario), explore=None)
     return with_workloads(scenario, [Script(steps=steps)])
 
 
-def _explicit(scenario: Scenario) -> GenesisSpec:
-    """Return the genesis with a zero dollar rate for each series whose opening holdings don't count
-    towards the cap on issues. From version 3 of the scenario format on, the script's transactions
-    would otherwise supply a rate, and so change the genesis."""
+def _genesis_with_rates(scenario: Scenario) -> GenesisSpec:
+    """Return the genesis with an explicit dollar rate of 0 for opening holdings that have none.
+
+    The cap on bond issues counts holdings at their series' dollar rate. From scenario format 3 on,
+    the loader infers a missing rate from scripted transactions. Without the explicit 0, turning a
+    workload into a script would therefore change the genesis.
+    """
     genesis = scenario.genesis
     unrated = uncounted_series(scenario) if scenario.meanings.opening_holdings_count else ()
     rates = (SeriesSpec(id=id_, per_usd=Decimal(0)) for id_ in unrated)

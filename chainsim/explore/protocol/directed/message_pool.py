@@ -4,9 +4,10 @@ The run is a sequence of partitions, in each of which one *group* of validators 
 A message is either queued for the current group or held back. One that is held back is not lost: it
 can still arrive in a later partition.
 
-The pool also records each node's *statements*: the meanings of its messages, which resends share. A
-``ValueSet`` is a bit mask of proposed values. A message *is labelled* if it names a round, and
-*gossip* only forwards requests or asks for a status.
+The pool also records each node's *statements*. A statement is the meaning of a message, such as
+"prepare A at index 1 in round 2", so a resend makes no new one. A ``ValueSet`` is a bit mask of
+proposed values. A message *is labelled* if it names a round. *Gossip* is a message that only
+forwards requests or asks for a status.
 """
 
 from __future__ import annotations
@@ -45,9 +46,11 @@ class MessagePool:
         self.kernel: Final = kernel
         self.profile: Final = profile
         self.lies: Final = Lies(kernel)
+        """Decodes the protocol's messages, so that Byzantine nodes can alter them."""
         self.tracker: Final = ValueTracker(kernel, self.lies)
         self.active: Final = {id_: kernel.processes[id_] for id_ in kernel.ids}
-        """The process that currently runs as each validator. A Byzantine one may use its twin."""
+        """Validator -> the process that runs as it. A Byzantine validator can have a second process
+        with the same identity, a *twin*, with which it equivocates."""
         self.group: list[str] = list(kernel.ids)
         """The validators that can exchange messages in the current partition."""
         self.queue: list[Envelope] = []
@@ -57,13 +60,14 @@ class MessagePool:
         self.statements_by: Final[dict[str, set[Statement]]] = defaultdict(set)
         """The statements of each process, across its restarts."""
         self.rounds: Final[dict[str, int]] = defaultdict(int)
-        """The current round of each process by its messages, which may differ from its term."""
+        """Process -> the round that its messages name, which may differ from the term it
+        reports."""
         self.positions: Final[dict[str, tuple[int, int]]] = {}
         """The highest index and round of each process's new statements since its last boot."""
         self.progress = 0
         """The number of new statements and decisions of honest nodes."""
         self.statements: Final[list[Statement]] = []
-        """The new statements of honest nodes that support a value, oldest first."""
+        """The statements of honest nodes that support a value, without repeats, oldest first."""
 
     @property
     def members(self) -> list[Process]:
@@ -81,7 +85,7 @@ class MessagePool:
         return message.kind in self.profile.view_change_kinds
 
     def values_of(self, message: Message) -> ValueSet:
-        """The values that a message supports. Gossip supports none, even if it forwards tokens."""
+        """The values that a message supports. Gossip supports none, even if it carries some."""
         if self.is_gossip(message):
             return 0
         return self.tracker.statement(message).values
@@ -93,7 +97,8 @@ class MessagePool:
     def new_statements(
         self, process: Process, sent: list[Message], cause: ValueSet
     ) -> set[Statement]:
-        """The statements in the messages of a trial that the process itself has never made."""
+        """The statements in ``sent`` that the process has not made before. Nothing is recorded, so
+        callers can use this to see what a step would achieve."""
         statements = set()
         for message in sent:
             if message.is_labelled and not self.is_gossip(message):
@@ -109,7 +114,8 @@ class MessagePool:
         return all((old.log_index, old.round) != position for old in earlier)
 
     def send(self, message: Message, cause: ValueSet = 0, *, is_resend: bool = False) -> None:
-        """Queue a message or hold it back. ``cause`` has the values of the triggering event."""
+        """Queue a message for the receivers in the group, and hold it back for the others.
+        ``cause`` has the values of the event that made the node send it."""
         if not self.is_gossip(message):
             self._note(message, self.tracker.statement(message, cause))
         is_from_group = message.id in self.group
@@ -128,7 +134,7 @@ class MessagePool:
             return
         earlier.add(statement)
         position = message.index, message.round
-        # A forwarded certificate of an earlier round takes no node back.
+        # A node that forwards a certificate of an earlier round has not gone back to that round.
         if message.is_labelled and position >= self.positions.get(message.sender, position):
             self.positions[message.sender] = position
             self.rounds[message.sender] = message.round
@@ -145,7 +151,8 @@ class MessagePool:
         return envelopes
 
     def take_phase(self) -> list[Envelope]:
-        """Take the oldest phase out of the queue. It counts as held back until it is delivered."""
+        """Remove and return the queued messages that are in the same phase as the oldest one. They
+        count as held back until they are delivered."""
         phase = phase_of(self.queue[0].message)
         distinct: dict[Hashable, Envelope] = {}
         others = []

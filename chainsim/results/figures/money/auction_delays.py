@@ -2,6 +2,9 @@
 
 The operator closes a sale with a transaction. If a fault delays that transaction, bidding is in
 effect *extended*. ``market`` adds these findings to the summary's table of each auction.
+
+A request is planned for ``due_us``, handed to its client at ``offered_us``, and executed by the
+ledger at ``executed_us``. An auction may also have a fixed end of bidding, ``closes_at``.
 """
 
 from __future__ import annotations
@@ -29,6 +32,7 @@ class AuctionDelays:
     def __init__(self, requests: Requests, late_us: int) -> None:
         """A request is late if it waits longer than ``late_us``."""
         self._absent: Final = requests.absent
+        """The planned requests that were held up because some client was unreachable."""
         self._late_us: Final = late_us
         self._closes: Final[dict[str, RequestRow]] = {}
         self._ends_us: Final[dict[str, int]] = {}
@@ -40,8 +44,8 @@ class AuctionDelays:
         for row in requests.planned:
             if row.plan is None or row.plan.type not in _TYPES:
                 continue
-            # A verb (a scenario's action such as ``issue``) states no time of closing, so it can't
-            # extend or miss one.
+            # A scenario's high-level actions (verbs), such as ``issue``, plan no time for the
+            # close, so nothing of theirs can be late for it.
             if row.plan.verb:
                 continue
             body = body_of(row.plan)
@@ -71,9 +75,10 @@ class AuctionDelays:
             if row.executed_us is None or row.code in TOO_LATE:
                 late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=False)
             elif row.succeeded and row.executed_us > close.offered_us and (bidder, bid) in rejected:
+                # The ledger took the bid, but the operator had already decided without it.
                 late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=True)
             elif row.succeeded and row.executed_us > close.due_us:
-                is_extended = True  # however briefly, since it let this bid in
+                is_extended = True  # even a brief delay counts if it let a bid in
         end_us = min(close.executed_us, self._ends_us.get(id_, close.executed_us))
         if is_extended and end_us > close.due_us:
             auction = replace(auction, extended_us=end_us - close.due_us)

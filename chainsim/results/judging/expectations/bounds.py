@@ -1,8 +1,10 @@
-"""Judges the expectations that put a bound on a figure, such as ``min_height = 10``.
+"""Judges a scenario's expectations that bound a measured figure, such as ``min_height = 10``.
 
-Each function yields the verdicts as ``ExpectationLine``s, whose values are worded twice: plainly
-for programs, and as ``Shown`` for people. An unknown figure meets no bound. ``unless_early``
-withholds the verdict on a miss while the rest of the run could still meet the bound.
+Each verdict is an ``ExpectationLine``. It states the expected and the measured value twice: plainly
+for programs, and as ``Shown`` for people. ``covered`` says what part of the run was measured.
+
+A figure that was not measured fails its bound. But if a run ended early and the rest of it could
+still have met the bound, ``Facts.unless_early`` turns the failure into "not judged".
 """
 
 from __future__ import annotations
@@ -68,7 +70,7 @@ def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLi
 
 
 def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Bounds the 99th percentile of finality, with the waits that are still open."""
+    """Bounds the 99th percentile of the time to finality, counting requests that still wait."""
     if (bound := scenario.expect.finality_p99) is not None:
         ok, got, words = _compared(
             facts.figures.get("finality_p99"), "<=", bound, missing="nothing became final"
@@ -81,7 +83,7 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for each ``[[expect.metric]]``."""
+    """Yields a verdict for each ``[[expect.metric]]`` table of the scenario."""
     for metric in scenario.expect.metric:
         figure, bound = _figure_and_bound(metric, scenario, facts.figures, facts.money)
         if figure and figure.asset:
@@ -91,6 +93,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
         if metric.name in _OF_SERVICE and facts.requests is not None:
             verdict = qualified(verdict, metric, fault_lines(scenario, facts.requests))
+        # A limit in one currency can be met while there is harm in another, so point that out.
         left_out = (
             harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
         )
@@ -103,7 +106,8 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _tests_no_fault(scenario: Scenario, facts: Facts) -> bool:
-    """Whether the run has faults, and each either did nothing or met no request and no outage."""
+    """Whether the run has faults, but none was put to the test: each had no effect, or fell in a
+    time without requests. Meeting a limit on outages then proves nothing."""
     if facts.requests is None or facts.interrupted or facts.violated or facts.stalled:
         return False
     faults = fault_lines(scenario, facts.requests)
@@ -113,7 +117,7 @@ def _tests_no_fault(scenario: Scenario, facts: Facts) -> bool:
 def limit_line(
     metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
 ) -> ExpectationLine:
-    """The verdict on a valid limit, by the figures that a run has so far."""
+    """Compare one ``[[expect.metric]]`` with the figures so far, even during a run."""
     figure, bound = _figure_and_bound(metric, scenario, figures, money)
     ok, got, words = _compared(figure, metric.op, bound)
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
@@ -123,14 +127,15 @@ def limit_line(
 def qualified(
     verdict: ExpectationLine, metric: ExpectMetric, faults: Iterable[FaultLine]
 ) -> ExpectationLine:
-    """The verdict on a limit, marked if the run's faults make its figure only an upper bound."""
+    """Mark the verdict if its figure is only an upper bound. This applies to uptime, when a fault
+    may have stopped the service at a time when no request would have revealed that."""
     note = bound_note(metric.name, faults)
     return replace(verdict, is_upper_bound=True) if note else verdict
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
-    """Whether what has happened so far breaks an upper limit. Rates and shares don't accumulate,
-    so they say nothing before the end."""
+    """Whether an upper limit is already broken, whatever the rest of the run brings. That is never
+    certain for rates and shares, which can fall again."""
     if figure is None or figure.metric.unit in ("rate", "share") or sign.startswith(">"):
         return False
     return figure.value >= bound if sign == "<" else figure.value > bound
@@ -162,7 +167,11 @@ def _exact_percent(ppm: int) -> str:
 def _compared(
     figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str, str]:
-    """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
+    """Return (whether the bound is certainly met, the value for programs, the value for people).
+
+    A figure may be inexact. Then ``figure.at_least`` says that its value is only a lower bound, and
+    ``figure.at_most`` may give an upper one.
+    """
     if figure is None:
         return False, missing, missing
     got = _measured(figure, figure.value, bound)
@@ -174,16 +183,18 @@ def _compared(
 
 
 def _readable(figure: Measured, sign: str, bound: int) -> str:
-    """A rounded figure, with the margin by which it misses a bound if that is known."""
+    """Format a figure for people, with the size of a miss: "12 s, which is 2 s too long"."""
     unit, excess = figure.metric.unit, figure.value - bound
     rounded = _exact_percent if unit == "share" else figure.format
-    prefix, value = "at least " * figure.at_least, rounded(figure.value)
+    prefix = "at least " if figure.at_least else ""
+    value = rounded(figure.value)
     if figure.meets(sign, bound):
         return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"
     may_still_meet = excess < 0 or (excess == 0 and sign != "<")
     if figure.at_least and figure.at_most is None and may_still_meet and figure.name != ESCAPED:
         reason = "an outage is still going on, so " if figure.name in _OF_OUTAGES else ""
         return f"{prefix}{value}; {reason}the figure is not yet known"
+    # Leave out the size of the miss if it is zero, the whole value, or unknown.
     if not (excess and bound) or (figure.at_least and excess < 0):
         return prefix + value
     return (

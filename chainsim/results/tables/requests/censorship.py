@@ -1,7 +1,8 @@
 """Finds out for how long each Byzantine validator kept a request waiting by censoring it.
 
 A validator can censor while it leads, while it belongs to a coalition of more than f that controls
-the lead, or while it is the *entry node* through which the client sends.
+the lead, or while it is the *entry node* through which the client sends. The report uses this to
+blame delays. ``Spans`` are sets of time intervals, with the operators ``&``, ``|`` and ``~``.
 """
 
 from __future__ import annotations
@@ -29,22 +30,25 @@ class _Censor(NamedTuple):
 
     node: NodeId
     fault: int
+    """The index of the fault that makes it a censor."""
     drops: Callable[[Submission], bool]
     active: Spans
+    """The times at which it was running and Byzantine, and the network could have served."""
     leading: Spans
-    """The part of ``active`` in which the validator led, or represents its whole coalition."""
+    """The part of ``active`` in which it led, or in which it stands for its whole coalition."""
     is_allied: bool
+    """Whether it is in a coalition of more than f, which can censor whoever leads."""
 
 
 class Censorship:
-    """The periods of a run in which a censoring validator led a quorum."""
+    """The censors of a run, and the time for which each of them delayed a given request."""
 
     def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
         self._censors: Final = list(_censors(requests, faults))
         self.allied: Final = frozenset(censor.node for censor in self._censors if censor.is_allied)
         """The censors that act for a coalition."""
-        # The times at which each client was away. Being "degraded" is left out, since that is what
-        # a client is while its entry node censors it.
+        # The times at which each client could not send anyway. The state "degraded" is left out,
+        # because censorship by an entry node causes that state itself.
         self._away: Final = {
             client: spans_of(absences, "down", "paused", "cut-off", "entry")
             for client, absences in requests.absences.items()
@@ -54,14 +58,17 @@ class Censorship:
     def of(
         self, row: RequestRow, from_us: int, until_us: int, fault: int | None = None
     ) -> Counter[NodeId]:
-        """For each leader or entry node, the part of an interval in which it censored a request.
-        That includes the change of view that replaced a leader, but not the time in which the
-        client was away. ``fault`` limits the answer to the fault with that index."""
+        """Return the microseconds of an interval for which each censor kept a request waiting.
+
+        This includes the view change that replaced a censoring leader, but not the time in which
+        the client was away. ``fault`` limits the answer to the fault with that index.
+        """
         censored_us = Counter[NodeId]()
         if not self._censors or row.plan is None:
             return censored_us
         until_us = min(until_us, row.executed_us or NEVER_US)
-        # A client whose entry node censors it is absent, so its later steps are never even sent.
+        # A leader can censor only a request that was sent. An entry node does so from when it is
+        # due, because a client that gets no answers stops sending.
         due = max(from_us, row.due_us), until_us
         sent = max(from_us, NEVER_US if row.sent_us is None else row.sent_us), until_us
         present = ~self._away.get(row.client, Spans()).between(*due)
@@ -86,7 +93,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
         committee = history.epochs.all()[0]
         drops = partial(opposes, fault, period.nodes, quorum=committee.quorum)
         possible = ~requests.service.spans(*HALTED_STATES)
-        if fault.traits.CONFLICTS:  # it holds payments back only until it has split a block
+        if fault.traits.CONFLICTS:  # a double-spender censors only until it has equivocated
             splits_us = (deeds.first_us or 0 for deeds in period.deeds or () if deeds.attacked)
             possible = possible.between(0, min(splits_us, default=NEVER_US))
         ends = [*(lead.at_us for lead in history.leads[1:]), NEVER_US]
@@ -95,7 +102,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
         ]
         is_allied = fault.traits.TAKES_LEAD and len(period.nodes) > committee.f
         if is_allied:
-            # These members need not lead. The first stands for all, so that no time counts twice.
+            # The coalition censors under honest leaders too. Charge that time to its first member.
             terms = [(id_ if id_ in period.nodes else period.nodes[0], span) for id_, span in terms]
         for node in period.nodes:
             leading = Spans(span for leader, span in terms if leader == node)
@@ -105,7 +112,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
 
 
 def _first_sender(requests: Requests, from_us: int) -> list[str]:
-    """The party that a censor without a filter picks: the first, if any, to send a request."""
+    """The victim of a censor that names none: the first party to send after ``from_us``, if any."""
     sent = ((row.sent_us, row.plan.party) for row in requests.rows if row.plan and row.sent_us)
     first = min((sending for sending in sent if sending[0] >= from_us), default=None)
     return [first[1]] if first else []

@@ -1,11 +1,11 @@
 """Measures how much intraday credit each bank drew, used and kept overnight on each day.
 
-The debts come from ``Books``, the copy of the ledger's state that the money checks (the *audit*)
-keep. A bank *uses* the part of its debt that its free cash couldn't repay.
+The central bank lends to banks during the day, and a debt that remains at midnight is *overnight*.
+The debts come from ``Books``, the copy of the ledger's state that the money checks keep. A bank
+*uses* the part of its debt that its free cash couldn't repay. Its *line* is its largest debt of a
+day.
 
-Draws and repayments are no rows of the table of settlements, so no total of that table has them,
-and they change no net debit. Their waits count in the summary's ``finality_*`` figures, but not in
-``longest_wait`` or ``submit_to_final_*``.
+Draws and repayments don't count as settlements, so the report's totals of settlements omit them.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _Borrower = tuple[str, str]
 
 
 class _Period(NamedTuple):
-    """A business day until midnight, or the closed days that follow it."""
+    """A business day until midnight or, if ``is_closed``, the weekend or holidays after it."""
 
     day: date | None
     is_closed: bool = False
@@ -49,7 +49,7 @@ class _Position(NamedTuple):
 
 
 def debt_changes(books: Books, receipt: Receipt) -> Iterator[DebtChange]:
-    """Yield the draws and repayments of the receipt that the audit has just booked."""
+    """Yield the draws and repayments of ``receipt``, which must be the last one booked."""
     return takewhile(lambda change: change.receipt is receipt, reversed(books.debt_changes))
 
 
@@ -65,12 +65,14 @@ class CreditMeter:
         self._accounts: Final = defaultdict[_Borrower, set[str]](set)
         self._positions: Final = defaultdict[_Period, dict[_Borrower, _Position]](dict)
         self._awaited: Final[set[tuple[_Period, str, str]]] = set()
-        """(day, cash account, series) of each planned daily draw not yet executed on its day."""
+        """(day, cash account, collateral series) of each planned morning draw that is still due."""
         for step in plan:
             draw = decode_body(step.operation) if step.ordering == "day-start" else None
             if isinstance(draw, CreditDraw):
                 self._awaited.add((self._period_at(step.at_us), draw.cash_account, draw.series))
-        for borrower in +books.debts:  # A recovered chain inherits debts, but not their accounts.
+        # A run that continues a stored chain inherits debts, without knowing which accounts got the
+        # credit. So all of the bank's accounts count. The unary plus drops debts of zero.
+        for borrower in +books.debts:
             self._accounts[borrower].update(books.accounts_of[borrower[0]])
             self._note(borrower, self._positions[self._period_at(0)])
 
@@ -107,12 +109,13 @@ class CreditMeter:
     def _period_at(self, at_us: int) -> _Period:
         if self._clock is None:
             return _Period(self._books.today)
-        # The clock decides, because a halted ledger opens no day, and would never see a night.
+        # Ask the clock: a halted ledger doesn't advance its date, and so would never see a night.
         day = self._clock.business_date(at_us)
         return _Period(day, is_closed=day != self._clock.date(at_us))
 
     def days(self, now_us: int, *, is_over: bool) -> tuple[CreditDay, ...]:
-        """The credit up to now, in order of day. Once a run ``is_over``, any debt is overnight."""
+        """Return a row for each day and borrower so far. If the run ``is_over``, a debt on its last
+        day counts as overnight."""
         undrawn = set(self._undrawn())
         borrowers = self._accounts.keys() | {borrower for _, borrower in undrawn}
         if not borrowers:
@@ -129,6 +132,7 @@ class CreditMeter:
                 midnight = self._after(_Period(day), borrower, before)
                 last = self._after(_Period(day, is_closed=True), borrower, midnight)
                 carried[borrower] = _Position(last.debt, last.use, last.debt, last.use)
+                # The overnight debt is that at midnight, unless it grew over the closed days.
                 night = last if last.debt > midnight.debt else midnight
                 is_open = _Period(day) == unfinished
                 row = CreditDay(
@@ -146,10 +150,10 @@ class CreditMeter:
         return tuple(rows)
 
     def _undrawn(self) -> Iterator[tuple[date | None, _Borrower]]:
-        """Yield the day and the borrower of each awaited draw."""
+        """Yield the day and the borrower of each planned draw that didn't happen on its day."""
         books = self._books
         for period, account, series in self._awaited:
-            # An outage may also have kept the series from being defined.
+            # The series may not exist, if an outage delayed its definition too.
             security = books.securities.get(series)
             currency = security.terms.currency if security else books.genesis.currencies[0]
             yield period.day, (books.accounts[account].owner, currency)
@@ -166,10 +170,11 @@ class CreditMeter:
 def spliced(
     own: Sequence[CreditDay], undisturbed: Sequence[CreditDay], clock: Clock, stop_us: int
 ) -> Sequence[CreditDay]:
-    """Join a stopped run's days (``own``) with those of the run without faults.
+    """Complete the days of a run with faults (``own``) from those of the run without faults.
 
-    The two runs are equal from ``stop_us``. The overnight debts are exact, but the line and the
-    peak use of the day of ``stop_us`` are those of the ``undisturbed`` run.
+    To save time, a stress test stops a run at ``stop_us``, once it has become equal to the run
+    without faults. The whole day of ``stop_us`` is taken from ``undisturbed``, so its overnight
+    debts are exact, but its line and peak use ignore the faults.
     """
     if stop_us == NEVER_US:
         return own

@@ -1,8 +1,9 @@
 """Puts a stress test's comparison of settings into words, such as whether a later close helped.
 
-Each ``Setting`` has a ``Judgement`` against the first one: a verdict such as "helps" or
-"trade-off", and a ``Shift`` for each figure that improved or worsened. Besides the overall
-judgement, there is one for a day without an outage, and one for the harm that outages add.
+A stress test can repeat its outages under several *settings* (variants of the scenario). Each is
+judged against the first. A ``Judgement`` has a verdict, such as "helps" or "trade-off", and a
+``Shift`` (before and after) for each figure that changed. A setting has three judgements: an
+overall one, one for a *normal day* without an outage, and one for the harm that outages add.
 """
 
 from __future__ import annotations
@@ -27,8 +28,9 @@ EFFECTS: Final[dict[remedy.Figure, str]] = {
     "value_settled_late": "{size} {money} settles late",
     "overnight_credit": "{size} credit stays overnight",
 }
-"""The phrase for each changed figure. The first that applies sums up a change. Delay comes before
-late value, which jumps by a whole payment when an outage ends a moment later."""
+"""The phrase for a change in each figure, most important first. "Escapes an order" means that it
+settles despite a freeze or the like. Delay ranks above late value, which is an unstable figure: it
+jumps by a whole payment when an outage ends a moment later."""
 _EFFECTIVE: Final = ("helps", "worse", "trade-off")
 """The verdicts which say that a setting changed something."""
 
@@ -36,9 +38,11 @@ _EFFECTIVE: Final = ("helps", "worse", "trade-off")
 def verdict_on(
     setting: Setting, first: Setting, money: Money, *, is_brief: bool = False, results: str = ""
 ) -> tuple[str, str]:
-    """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
-    any run, and formats the amounts. Brief reasons keep the warnings, but not the averages.
-    ``results`` is a further clause on the tested outages."""
+    """Return a headline with the verdict on ``setting``, and a text with the reasons.
+
+    ``money`` formats amounts. ``is_brief`` leaves out the averages, but keeps the warnings.
+    ``results`` is the caller's own clause for the reasons, such as one on the worst outage.
+    """
     judgement = setting.judgement
     assert judgement is not None
     verdict, *reasons = remedy_wording.clauses(judgement, money.spoken, setting.change)
@@ -57,11 +61,12 @@ def verdict_on(
     if judgement.verdict == normal_day.verdict == "helps" and in_outages.verdict == "no-difference":
         verdict += " on a normal day, but not against outages"
     # "Helped" alone would let a reader believe that all harm is gone.
-    verdict += _gain_and_rest(judgement, setting.mean)
+    verdict += _headline_ending(judgement, setting.mean)
     # Choose the reasons. If a normal day changes too, separate that from the effect on outages.
     if has_effect and is_brief:
         reasons = [remedy_wording.ALL_REPAID] if judgement.repays_credit else []
     elif changes_normal_day and not is_brief:
+        # Without its shifts, a judgement yields only the verdict (dropped) and general remarks.
         remarks = replace(judgement, improved=(), worsened=())
         reasons = [
             f"on a day without an outage, {_shifts(normal_day, money)}",
@@ -86,14 +91,15 @@ def verdict_on(
         outage = " from ".join(filter(None, (rise.target, rise.start)))
         amount = money.spoken(rise.value, rise.asset)
         reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
-    reasons += [*_other_business(first, setting, money), results]
-    # This comes last, or else the next figure would read as one about a failure of the software.
+    reasons += [*_value_due_warnings(first, setting, money), results]
+    # This comes last, because a figure after it would seem to be about a failure of the software.
     if setting.favours_redundancy:
         reasons.append("standby sites and more validators don't help if the software fails")
     return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
 
 
 def _scope(first: Setting, setting: Setting) -> str:
+    """Return the opening words of a reason, which say what its figures are averaged over."""
     scope = "on average over the same outages"
     if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
         scope += ", and counting what fails anyway"
@@ -101,7 +107,7 @@ def _scope(first: Setting, setting: Setting) -> str:
 
 
 def _shifts(judgement: Judgement, money: Money) -> str:
-    """The figures that a judgement found changed, in one clause."""
+    """Return one clause that lists the figures which improved or worsened."""
     # The verdict is a placeholder: its clause is dropped below.
     bare = Judgement(
         verdict="helps",
@@ -132,12 +138,12 @@ def _lost_safety(before: Setting, after: Setting) -> str:
 
 
 def _importance(shift: Shift) -> tuple[bool, int]:
-    """A key that sorts shifts by the order of ``EFFECTS``; those of urgent payments alone last."""
+    """A sort key for shifts: the order of ``EFFECTS``, with figures on urgent payments last."""
     return shift.is_urgent, list(EFFECTS).index(shift.figure)
 
 
 def _percent_less(gain: Shift) -> int:
-    """The size of a gain. It is 100 only if no harm remains."""
+    """The percentage by which a figure fell. It is rounded to 100 only if no harm remains."""
     return min(99, round(100 * (1 - gain.after / gain.before))) if gain.after else 100
 
 
@@ -169,26 +175,27 @@ def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
     return f"{phrase} in {shift.asset}" if len(judgement.assets) > 1 else phrase
 
 
-def _gain_and_rest(judgement: Judgement, harm: Harm) -> str:
-    """The end of a verdict's sentence, on the main gain and on the ``harm`` that remains."""
+def _headline_ending(judgement: Judgement, harm: Harm) -> str:
+    """Return the main effect and its drawbacks, as in ": no money settles late, but as much fails".
+    ``harm`` is the mean harm that remains under the setting."""
     if judgement.verdict == "worse":
         return f": {_main_effect(judgement.worsened, judgement)}"
     if judgement.verdict not in ("helps", "trade-off"):
         return ""
     gain = _main_effect(judgement.improved, judgement)
-    rest = []
+    drawbacks = []
     if losses := [shift for shift in judgement.worsened if shift.figure != "overnight_credit"]:
-        rest.append(_main_effect(losses, judgement))
+        drawbacks.append(_main_effect(losses, judgement))
     changed = {shift.figure for shift in (*judgement.improved, *losses) if not shift.is_urgent}
     if "value_unsettled" not in changed and any(part.value_unsettled for part in harm):
-        rest.append("as much fails")
+        drawbacks.append("as much fails")
     if judgement.overnight:
-        rest.append("banks owe the central bank overnight")
-    return f": {gain}, but {listed(rest)}" if rest else f": {gain}"
+        drawbacks.append("banks owe the central bank overnight")
+    return f": {gain}, but {listed(drawbacks)}" if drawbacks else f": {gain}"
 
 
 def _halts(before: Setting, after: Setting) -> Iterator[str]:
-    """Yield clauses on the targets whose outage no longer, now or still stops the ledger."""
+    """Yield clauses such as "an outage of v1 no longer stops the ledger" (or "now", "still")."""
     changes = {
         "no longer": [name for name in before.halted_by if name not in after.halted_by],
         "now": [name for name in after.halted_by if name not in before.halted_by],
@@ -206,8 +213,9 @@ def _halts(before: Setting, after: Setting) -> Iterator[str]:
         yield words
 
 
-def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[str]:
-    """Warn if the settings differ in the value that is due, which could pass for an improvement."""
+def _value_due_warnings(before: Setting, after: Setting, money: Money) -> Iterator[str]:
+    """Warn if the settings have different amounts to settle. Less business means less harm, which
+    could be mistaken for an improvement."""
     due = {harm.asset: harm.value_due for harm in before.without_outage}
     for harm in after.without_outage:
         old = due.get(harm.asset, 0)
@@ -217,7 +225,7 @@ def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[s
 
 
 def losses_without_outage(settings: Sequence[Setting], money: Money) -> Iterator[str]:
-    """Yield sentences on what the settings lose anyway, unless that is unknown."""
+    """Yield sentences on the value that is unsettled or late even without an outage."""
     if not all(setting.without_outage for setting in settings):
         return
     losses = [

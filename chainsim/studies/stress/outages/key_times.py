@@ -29,7 +29,7 @@ class KeyTime(NamedTuple):
 
 
 def _moment(at_us: int) -> KeyTime:
-    # An outage that starts or ends at the very moment only races with it.
+    # Begin just before the moment, since an outage that starts exactly then might miss it.
     return KeyTime(at_us - 1, at_us)
 
 
@@ -68,7 +68,8 @@ def _cut_offs_us(scenario: Scenario) -> list[int]:
 def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
     """Move a start a minute earlier if the outage would end exactly at the close or at midnight.
 
-    Its whole backlog would then be late by a second, which any tiny change of settings could cure.
+    Everything that waited would then be late by a second. Any tiny change of settings would cure
+    that, and so look like a large improvement.
     """
     end_us = start_us + length_us
     end = clock_of(scenario).moment(end_us)
@@ -78,8 +79,8 @@ def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
 
 
 def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:
-    """Yield the periods whose outages end after one setting's close, but before the other's.
-    Without such an outage, a later close would seem to make no difference."""
+    """Yield key times for comparing two settings that close at different times. An outage that
+    covers one ends between the two closes, which is the case in which the later close helps."""
     for pair in zip(_cut_offs_us(one), _cut_offs_us(other), strict=False):
         early_us, late_us = sorted(pair)
         time = KeyTime(min(early_us, late_us - length_us) - MINUTE_US, early_us + MINUTE_US)
@@ -90,18 +91,18 @@ def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[K
 def with_covering_starts(
     regular_us: Sequence[int], length_us: int, times: Iterable[KeyTime]
 ) -> list[int]:
-    """Add an outage that is centred on each key time which none covers; return all starts."""
+    """Return the regular starts, plus one for each key time that no outage covers yet."""
     starts_us = list(regular_us)
     for time in times:
         covering = time.covering_starts(length_us)
         if not covering:
-            # The bidding is longer than the outage. One that just outlasts it loses most bids.
+            # The outage is too short to cover the bidding. Ending just after it loses most bids.
             first_us = time.until_us - length_us + 1
             covering = range(first_us, first_us + min(length_us - 1, MINUTE_US))
         if not covering or any(at_us in covering for at_us in starts_us):
             continue
         start_us = covering[len(covering) // 2]
-        # A whole minute makes a better label. The clock's minutes begin with the first opening.
+        # Prefer a whole minute, for the report. Minutes count from the first regular start.
         earlier_us = start_us - (start_us - regular_us[0]) % MINUTE_US
         whole_us = [us for us in (earlier_us, earlier_us + MINUTE_US) if us in covering]
         starts_us.append(max(0, whole_us[0] if whole_us else start_us))

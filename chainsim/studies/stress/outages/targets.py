@@ -1,9 +1,11 @@
 """Translates the words of ``chainsim stress --targets`` into the targets whose outage is tested.
 
-A word is a kind (``city`` means every city), a name, or a *selector*: the text by which a fault
-names what it hits, such as ``city:karachi``. A *market* is the scenario without faults; its
-*rivals* are that scenario under each of the compared settings. An institution's validator and its
-*own system*, the client that sends its transactions, are separate targets.
+A word is a kind (``city`` means every city), a name, or a *selector* such as ``city:karachi``,
+which is how a fault names what it hits. An institution's validator and its *own system* (the client
+that sends its transactions) are separate targets. An *entry node* relays a client's transactions.
+
+A *market* is the scenario without faults. If the test compares several settings, ``rivals`` are the
+markets under all of them.
 """
 
 from __future__ import annotations
@@ -31,9 +33,9 @@ from scenarios.values.units import UnitError
 
 PAIRS: Final = "pairs"
 PAIRED: Final = 5
-"""The number of most critical institutions of which ``pairs`` takes down any two together."""
+"""The word ``pairs`` tests any two of this many most critical institutions failing together."""
 SOFTWARE: Final = "software"
-"""The word for all validators together, at both their sites."""
+"""The word for a bug that takes down all validators together, even at their standby sites."""
 
 
 def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
@@ -48,7 +50,7 @@ def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
 
 
 def used_entry_nodes(market: Scenario) -> list[str]:
-    """The ids of the nodes through which a party with business sends."""
+    """The ids of the entry nodes that a party with planned transactions uses."""
     routes = entry_nodes(market)
     used = {node for _, node in addressed_steps(market)}
     if not (routes.default or routes.own or used):  # most markets have none, and planning is slow
@@ -59,22 +61,22 @@ def used_entry_nodes(market: Scenario) -> list[str]:
 
 
 def default_entry_nodes(market: Scenario, rivals: Iterable[Scenario]) -> list[str]:
-    """The nodes of a market that are entry nodes under any of the compared settings. A validator's
-    outage can also do harm where no party sends through it, so each setting must face it."""
+    """The nodes of a market that are entry nodes under any of the compared settings. Each setting
+    is tested against all of them, so that the settings face the same outages."""
     used = {node for rival in rivals for node in used_entry_nodes(rival)}
     return [node.id for node in ledger_nodes(market) if node.id in used]
 
 
 def sole_leaders(market: Scenario, rivals: Iterable[Scenario]) -> list[str]:
-    """The validators of a market that alone may lead under any of the compared settings. The outage
-    of such a validator halts the ledger."""
+    """The validators that are the only permitted leader under any of the compared settings. The
+    outage of such a validator halts the ledger."""
     listing = (keyless_committee(rival) for rival in rivals if rival.consensus.leaders)
     sole = {committee.leaders[0] for committee in listing if len(committee.leaders) == 1}
     return [node.id for node in ledger_nodes(market) if node.id in sole]
 
 
 def is_pairs(market: Scenario, word: str) -> bool:
-    """Whether a word asks for pairs. A node with the id ``pairs`` keeps its meaning."""
+    """Whether a word asks for pairs, and is not the id of a node that is called ``pairs``."""
     return word == PAIRS and word not in NodeNames.of(market).ids
 
 
@@ -85,7 +87,7 @@ def _of_kind(market: Scenario, word: str) -> list[str]:
     except UnitError as error:
         raise Refused(f"can't test cities, because {error}. Or use --targets party") from None
     if kind == "city":
-        # Before schema 4, a party without a city has a default one, which is not worth a test.
+        # Older scenario formats put a party without a city into a default one; skip that city.
         placed = {*node_cities(market).values(), *party_cities(market).values()}
         selectors = [name for name in selectors if name.removeprefix(CITY) in placed]
     if not selectors:

@@ -1,19 +1,20 @@
 """Measures how faults affect the network, in a short simulation whose clients send a few NOOPs.
 
-The result is an ``OutageSchedule``: when each client is unserved, and the network's speed (*pace*).
-With it, a stress test estimates the cost of an outage without simulating consensus again.
+A stress test compares many outages, and simulating a whole market day with consensus for each would
+be slow. So it makes this short run (the *probe*), and estimates the cost from the resulting
+``OutageSchedule``: when each client gets no service, and how fast the network is (its *pace*).
 
-The starts and ends of the faults (*edges*) cut time into *phases*. When a fault starts, each client
-sends one request, and is unserved until that is executed. In the middle of each phase, a *stream*
-of requests gives the pace.
+The starts and ends of the faults (*edges*) divide time into *phases*. When a fault starts, each
+client sends one request, and counts as unserved until that is executed. In the middle of each
+phase, a steady *stream* of requests measures the pace.
 
-Phases are shortened to save time, with two exceptions. If the whole service stops (a *halt*), a
-protocol may need longer to recover from a longer stop. And a node *moves* to its standby site only
-after a set time; each time at which it may do so begins a further phase.
+Long phases are shortened to save time, with two exceptions. If the whole service stops (a *halt*),
+recovery may take longer after a longer stop. And a node switches to its standby site only after a
+set time; each time at which it may do so begins another phase.
 
-Where the leader changes with each block, a quorum may return in a round whose leader is still down,
-and wait for that round's *doubled* time-out. So each leader is tried, and the longest halt is
-taken.
+Protocols that rotate the leader, like QBFT, double their time-out in each failed round. A quorum
+may return in a round whose leader is still down, and must then wait out that *doubled* time-out.
+This depends on whose turn it was, so each leader is tried, and the longest halt is taken.
 """
 
 from __future__ import annotations
@@ -70,8 +71,8 @@ class Health(NamedTuple):
 
 
 class CompleteWorld(World):
-    """A simulated world that has from the start the parties which would join later, since one probe
-    stands for any time of day."""
+    """A simulated world in which all parties exist from the start, even those that would join
+    later. One probe must be valid for an outage at any time of day."""
 
 
 class Probe:
@@ -87,6 +88,7 @@ class Probe:
         self._measured: Final[dict[tuple[tuple[Fault, ...], int], OutageSchedule]] = {}
         """The results of earlier runs, by their faults and the time allowed for recovery."""
         self._first_waits_us: Final[dict[Fault, int]] = {}
+        """A cache for ``_dead_leader``: fault -> how long the first request after it waited."""
 
     def health(self) -> Health | None:
         """The speed without faults; None if the network leaves requests unanswered."""
@@ -98,7 +100,7 @@ class Probe:
         return Health(pace, (max(ends_us) - burst_us) // len(ends_us)) if pace and ends_us else None
 
     def schedule(self, faults: Sequence[Fault]) -> OutageSchedule:
-        """The schedule of a run with these faults, which must all be timed outages."""
+        """Probe the faults, which must all be outages with fixed times, and return their effect."""
         # Spell out each repetition of a fault as a fault with a fixed start and end.
         single = [
             replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
@@ -108,38 +110,39 @@ class Probe:
         if not single:
             return OutageSchedule()
         # Probe with shortened phases first, unless a node may move to its standby site.
-        longest_us = NEVER_US if self._moves_us(single) else self._phase_us
-        edges_us, probed = _edges_us(single), self._schedule(single, longest_us)
+        longest_us = NEVER_US if self._switch_times_us(single) else self._phase_us
+        edges_us, probed = _edges_us(single), self._probe(single, longest_us)
+        # Whether no client at all is served just before some fault starts or ends.
         is_stopped = any(
             all(edge_us - 1 in spans for spans in probed.unserved.values()) for edge_us in edges_us
         )
         duration_us = self._market.scenario.duration
-        # After a single fault without a move, all validators return together.
+        # With a site switch or several faults, a quorum may be back while others are still down.
         may_return_in_part = longest_us == NEVER_US or len(single) > 1
         is_halted = is_stopped or probed.longest_halt_us(duration_us) > self._phase_us // 2
         # With a leader for each round, try every leader's turn, and look for a doubled time-out.
         if is_halted and may_return_in_part and self._market.context.protocol.rounds:
             turns = range(len(self._market.context.committee.leaders))
-            schedules = (self._schedule(single, NEVER_US, turn) for turn in turns)
+            schedules = (self._probe(single, NEVER_US, turn) for turn in turns)
             worst = max(schedules, key=lambda schedule: schedule.longest_halt_us(NEVER_US))
             if worst.doubled:
-                return self._timed_from_first_step(worst, worst.doubled, edges_us)
+                return self._delay_recovery(worst, worst.doubled, edges_us)
         # The recovery from a stop depends on its length, so probe again at full length.
         if is_stopped:
-            return self._schedule(single, NEVER_US)
+            return self._probe(single, NEVER_US)
         if probed.halts and len(single) == 1:
             return replace(probed, dead_leader=self._dead_leader(single[0]))
         return probed
 
     def steps_us(self, schedule: OutageSchedule) -> list[int]:
-        """The sorted times of the planned transactions that could start the validators' timers in a
-        halt with a doubled time-out: those whose senders are not away."""
+        """Return the sorted times of the market's planned transactions that could start the
+        validators' timers during a halt. A sender that is itself down or cut off can't do so."""
         assert schedule.doubled is not None
         market, at_us = self._market, schedule.doubled.from_us - 1
         absent = {market.clients.get(node) for node, away in schedule.away.items() if at_us in away}
         return sorted(step.at_us for step in market.plan if step.party not in absent)
 
-    def _timed_from_first_step(
+    def _delay_recovery(
         self, schedule: OutageSchedule, doubled: Doubled, edges_us: Sequence[int]
     ) -> OutageSchedule:
         """Delay the end of a halt to allow for the wait until the market's first transaction.
@@ -164,8 +167,8 @@ class Probe:
         if outage is None or (wait := outage.doubled) is None:
             return None
         conduct, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
-        # The slack is the age of the round in which the quorum returns: subtract the time-outs of
-        # all earlier rounds from the time since the outage began.
+        # ``Doubled.slack_us`` is how long the round had been running when the quorum returned.
+        # Subtract the time-outs of all earlier rounds from the time since the outage began.
         age_us, rounds = wait.from_us - outage.from_us, 0
         while age_us >= (length_us := conduct.timeout_us(first_us, rounds)):
             age_us -= length_us
@@ -174,14 +177,14 @@ class Probe:
             age_us = min(age_us, conduct.empty_block_us)
         return Doubled(wait.from_us, wait.until_us, age_us)
 
-    def _moves_us(self, faults: Sequence[Fault]) -> list[int]:
+    def _switch_times_us(self, faults: Sequence[Fault]) -> list[int]:
         """The sorted times at which the faults may make a node move to its standby site."""
         if all(fault.hits_both_sites for fault in faults):
             return []
         world, times_us = self._market.world, set()
         for fault in faults:
             hosts = world.faults.standbys.hosts
-            if not isinstance(fault, Partition):  # that also cuts off nodes which it doesn't name
+            if not isinstance(fault, Partition):  # a partition may cut off nodes it doesn't name
                 hosts = list(Selection(world, "", fault).hosts(fault.selectors()))
             times_us |= {(fault.at or 0) + host.standby.after for host in hosts if host.standby}
         # Faults that overlap add up to one outage of a node, so only the last end is a limit.
@@ -189,9 +192,10 @@ class Probe:
         return sorted(at_us for at_us in times_us if at_us < end_us)
 
     def _dead_leader(self, fault: Fault) -> DeadLeader | None:
-        """Describe the change of leader if it begins only with the first request, however late.
+        """Measure the failover if the fault takes down the leader, and nobody notices until a
+        request waits.
 
-        It does so under PBFT. Raft's heartbeats reveal a dead leader at once, which gives None.
+        That happens under PBFT. Raft's heartbeats reveal a dead leader at once, which gives None.
         """
         phase_us = self._phase_us
         # Start the fault well before any request, and measure how long the first one waits.
@@ -203,16 +207,16 @@ class Probe:
         wait_us = self._first_waits_us[lasting]
         if wait_us <= self._market.measurement.service.late_us:
             return None
-        until_us = min((fault.until or NEVER_US, *self._moves_us([fault])))
+        until_us = min((fault.until or NEVER_US, *self._switch_times_us([fault])))
         return DeadLeader(fault.at or 0, until_us, wait_us)
 
-    def _schedule(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> OutageSchedule:
-        """The schedule from a run in which no phase lasts longer than ``longest_us``, and ``turn``
-        more blocks precede the faults."""
+    def _probe(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> OutageSchedule:
+        """Run the faults with each phase cut to ``longest_us``, and return the schedule in the
+        scenario's time. ``turn`` blocks are made first, so that the faults meet another leader."""
         market = self._market
         empty_us = market.context.conduct.empty_block_us
-        # Bring another leader's turn by ``turn`` blocks: empty ones if the protocol makes them
-        # often enough, and else one request for each.
+        # Those blocks are empty ones if the protocol makes them often enough. Otherwise, each needs
+        # a request.
         if empty_us is not None and empty_us < self._phase_us:
             block_us, requests = max(empty_us, market.parameters.block_interval_us), 0
         else:
@@ -221,9 +225,10 @@ class Probe:
         real_us = _edges_us(faults)
         lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(real_us))
         probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
-        places = dict[int | None, int](zip(real_us, probed_us, strict=True))
+        to_probed = dict[int | None, int](zip(real_us, probed_us, strict=True))
         moved = tuple(
-            replace(fault, at=places[fault.at], until=places.get(fault.until)) for fault in faults
+            replace(fault, at=to_probed[fault.at], until=to_probed.get(fault.until))
+            for fault in faults
         )
         recovery_us = min(longest_us, self._market.scenario.duration)
         if (key := (moved, recovery_us)) not in self._measured:
@@ -244,7 +249,7 @@ class Probe:
 
         ``before_us`` are the times of the requests that make blocks before the faults.
         """
-        edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
+        edges_us = sorted({*_edges_us(faults), *self._switch_times_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
         paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
@@ -271,8 +276,8 @@ class Probe:
     def _unserved(
         self, requests: Requests, conditions: Iterable[Conditions], starts_us: Collection[int]
     ) -> dict[NodeId, Spans]:
-        """The times at which each client was offline or its request waited. A client that sent none
-        waits during the outages of the whole service."""
+        """Return the periods in which each client was offline or its request waited. For a client
+        that sent no request, the outages of the whole service are used."""
         offline, waits = Membership(), defaultdict(list)
         for change in conditions:
             offline.update(change.at_us, change.offline)
@@ -294,6 +299,7 @@ class Probe:
     def _pace(self, edge_us: int, rows: Iterable[RequestRow]) -> Pace | None:
         """The pace of the phase from ``edge_us``; None if its stream was not served."""
         stream_us, end_us = self._stream_us(edge_us), edge_us + self._phase_us
+        # By block: the time from proposal to execution. By client: from execution to the reply.
         agreements_us, replies_us = {}, {}
         for row in rows:
             if row.due_us in stream_us and row.batch and row.final_us and row.final_us < end_us:
@@ -302,7 +308,7 @@ class Probe:
                 replies_us[row.client] = row.final_us - executed_us
         if not replies_us:
             return None
-        # The time from the stream's first block to its last or, if it had one block, until that.
+        # The time from the first block to the last; with one block, from the first request to it.
         span_us = max(agreements_us) - min(agreements_us) or max(agreements_us) - stream_us[0]
         # A client that got no reply in the stream is given the median delay.
         usual_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
@@ -318,8 +324,8 @@ class Probe:
     ) -> tuple[Requests, list[Conditions]]:
         """Run the network while the clients take turns to send a request at each of the times."""
         market, recorder, conditions = self._market, Recorder(), []
-        # The scenario keeps the steps that describe parties which join later, but the plan below
-        # replaces them, so they are not sent.
+        # ``without_business`` keeps the scripted registrations of parties that join later. They are
+        # not sent, because the plan below replaces the scenario's own.
         scenario = replace(without_business(market.scenario), faults=faults, duration=duration_us)
         sent = list(zip(times_us, cycle(self._senders), strict=False))
         # A request after the end is never sent, but makes the simulation create its client.

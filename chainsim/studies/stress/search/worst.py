@@ -1,12 +1,16 @@
-"""Narrows down the starts from which each target's outage may do most harm, in one market.
+"""Shortlists the times of day at which an outage would do most harm, for a stress test.
 
-A *target* is what a stress test takes down, such as a bank or a city. Each candidate start is
-*sketched*: tried in a rough run of the payment queue alone. The best are the *finalists*, which
-``added`` then *screens* by running the whole ledger without consensus. The winners become *rows*,
-the runs that the test reports. A sketch is *reliable* if it models all of the market's business.
+A *target* is what the test takes down, such as a bank or a city, and a *start* is a time at which
+its outage begins. Simulating every start would take too long, so the search has three stages:
 
-A try takes longer as the plan has more *steps* (transactions), so the budgets below are numbers of
-starts times steps. An *order* is an authority's order, such as a freeze.
+1. This module *sketches* many starts: it estimates their harm from a rough model of the payment
+   queue. The worst are the *finalists*. A sketch is *reliable* if it models all of the business.
+2. The module ``added`` *screens* the finalists: it runs the real ledger, but without consensus.
+3. The worst of those become *rows*, the runs that the test reports.
+
+Harm has several *measures*, such as failed or late value; the *ranked* one orders the report. An
+*order* is an authority's order, such as a freeze, which an outage may delay. The cost of trying a
+start grows with the number of *steps* (planned transactions), so budgets are in starts times steps.
 """
 
 from __future__ import annotations
@@ -41,23 +45,21 @@ from scenarios.faults import Fault
 from scenarios.values.units import MINUTE_US
 
 BUDGET_STEPS: Final = 400_000
-"""Where the sketch is not reliable, all of a target's starts are screened if their number times the
-plan's length is at most this."""
+"""The budget for screening all starts of one target, which is done if the sketch is unreliable."""
 MIN_SKETCHES: Final = 50
 """The number of starts that are sketched for each target, however long the plan is."""
 SKETCHED_STEPS: Final = 300_000
-"""A target's starts are sketched until their number times the plan's length reaches this."""
+"""The budget for sketching the starts of one target."""
 MAX_FINALISTS: Final = 16
 SCREENED_STEPS: Final = 12_000
-"""Budget for a target's finalists by the ranked measure: their number times the plan's length."""
+"""The budget for screening one target's finalists by the ranked measure."""
 SIDE_SHARE: Final = 3
-"""Other kinds of finalist, such as those by failed value, get one place for every this many
-finalists by the ranked measure."""
+"""The ranked measure gets this many times as many finalists as each other criterion."""
 QUOTED: Final[tuple[Measure, ...]] = ("held up", "late", "finish")
-"""The measures by which the test's findings name only the single worst target."""
+"""The measures for which the report names only the worst target, so that few need finalists."""
 TOP_TARGETS: Final = 2
-"""A sketch may err, so by each ``QUOTED`` measure, this many institutions get finalists, and as
-many wider targets, such as cities."""
+"""The number of institutions that get finalists for each ``QUOTED`` measure, and likewise of wider
+targets, such as cities. It is more than one because a sketch may err."""
 MEASURE_OF: Final[dict[str, Measure]] = {
     "value_failed": "failed",
     "value_unsettled": "failed",
@@ -87,16 +89,16 @@ class Finalists(NamedTuple):
     to_screen: list[Pick]
     """The starts among which screening decides."""
     chosen: list[Pick]
-    """The starts that become rows without screening: those that keep an order from arriving, and
-    those that the sketch alone has chosen, because screening is too slow or impossible."""
+    """The starts that become rows without screening. Either only a full run can judge them, or
+    screening is too slow or impossible, so that the sketch alone has decided."""
     tried: int
     """The number of starts that were considered."""
     beyond_budget: list[Target]
-    """The targets with starts that neither screening nor a reliable sketch gets to try."""
+    """The targets of which some starts were neither screened nor reliably sketched."""
     unsketched: int
     """The number of targets whose starts are all to be screened."""
     rivals: Mapping[Target, int] = {}
-    """The number of worst starts that become rows, for targets whose estimates are bounds."""
+    """Target -> how many of its worst starts become rows; see ``STARTS_PER_LEADER``."""
 
 
 class _Tried(msgspec.Struct, frozen=True):
@@ -115,14 +117,14 @@ class _Tried(msgspec.Struct, frozen=True):
         return len({*self.harms, *self.unsure_us})
 
     def best(self, key: tuple[Measure, str], count: int) -> list[int]:
-        """The starts with most harm by one measure in one unit, if they have any."""
+        """The ``count`` most harmful starts by ``key``, which is (measure, currency)."""
         harmful = [start_us for start_us, harm in self.harms.items() if harm.get(key)]
         return sorted(harmful, key=lambda start_us: -self.harms[start_us][key])[:count]
 
 
 def finalist_count(screening: Screening) -> int:
     """The number of finalists for each target and measure. A single one needs no screening."""
-    if screening.obstacle:
+    if screening.obstacle:  # this market can't be screened
         return 1
     return max(1, min(MAX_FINALISTS, SCREENED_STEPS // max(1, len(screening.setup.plan))))
 
@@ -136,11 +138,11 @@ def finalists(
     report: Callable[[], None],
     on_target: Callable[[], None],
 ) -> Finalists:
-    """Sketch the outages of all targets, and choose the starts that go on.
+    """Sketch the outages of all targets, and choose the finalists.
 
     ``faults`` has an outage of each target, whose start is varied up to ``latest_us``. ``figure``
-    ranks the test. ``report`` is called regularly, and ``on_target`` after each target, except one
-    whose starts are all left to screening.
+    is the name of the figure that ranks the report. Two callbacks show progress: ``report`` is
+    called regularly, and ``on_target`` whenever a target has been sketched.
     """
     search = _Search(screening, MEASURE_OF.get(figure, "held up"), latest_us)
     results: dict[Target, _Tried] = {}
@@ -164,8 +166,8 @@ def finalists(
             to_screen.append((target, start_us))
         else:
             chosen.append((target, start_us))
-    # Add the starts that only a full run can judge: those before an order, and those of a halt that
-    # waits for a doubled time-out, whose length depends on the next leader.
+    # Add the starts that only a full run can judge: those just before an order, and those after
+    # which the network waits for a backed-off time-out, whose length depends on the next leader.
     rivals = {}
     for target, fault in faults.items():
         chosen += ((target, us) for us in search.before_orders(_unserved(screening, fault)))
@@ -188,10 +190,10 @@ def finalists(
 
 
 def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
-    """When each party is unserved during an outage, counted from its start.
+    """Return the periods in which each party gets no service, counted from the outage's start.
 
-    Times are rounded to minutes. So parties that return together are one group, and a change of
-    the leader, which keeps all waiting for seconds, makes none absent.
+    Times are rounded to minutes. Parties that return at about the same time then form one group,
+    and the few seconds of a leader change don't count as an outage for everyone.
     """
     start_us, length_us = fault.at or 0, fault.for_ or 0
     unit_us = min(MINUTE_US, length_us)
@@ -209,7 +211,7 @@ def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
 
 
 class _Absence(NamedTuple):
-    """The starts for those of a target's parties that are away for at least ``length_us``."""
+    """The candidate starts for the group of parties that are away for at least ``length_us``."""
 
     length_us: int
     own: list[Start]
@@ -247,7 +249,7 @@ class _Search:
         own_us = {start.at_us for absence in absences for start in absence.own}
         ending_us = {start.at_us for absence in absences for start in absence.before_deadlines}
         if self._sketch.reaches_end and len(own_us) <= self._affordable:
-            # While cash suffices, a payment that just meets its deadline makes no other one fail.
+            # An outage that ends just before a deadline does harm only if someone then lacks cash.
             ending_us = {us for us in ending_us if self._sketch.lacks_cash(unserved, us)}
         # If a sketch can't be trusted but the budget allows it, leave all starts to screening.
         every_us = own_us | ending_us
@@ -262,7 +264,7 @@ class _Search:
                 if start_us not in harms:
                     harms[start_us] = self._sketch.harm(unserved, start_us)
 
-        # Sketch starts that are spread over the value, then refine around the worst so far.
+        # First sketch a sample of the starts, then the neighbours of the worst ones so far.
         for length_us, starts, before_deadlines in absences:
             sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
             has_room = len(starts) <= self._sketches and self._sketch.is_reliable
@@ -278,7 +280,8 @@ class _Search:
 
     def _absences(self, unserved: Mapping[str, Spans]) -> Iterator[_Absence]:
         """Yield the candidate starts for each length of time that some parties are unserved."""
-        # Parties that are away for longer get a share of the starts, however small they are.
+        # Group the parties, so that small ones that are away for long aren't crowded out by large
+        # ones that are soon back.
         back_us = {party: max(spans)[1] for party, spans in unserved.items()}
         for length_us in sorted(set(back_us.values())):
             parties = {party for party in unserved if back_us[party] >= length_us}
@@ -287,8 +290,11 @@ class _Search:
             yield _Absence(length_us, own, ending)
 
     def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
-        """The starts that go on whatever their sketches say: all if they are few, or else some
-        before trades and some before steps without a value, such as bids and operators' steps."""
+        """Return the starts that become finalists whatever their sketches say.
+
+        If there are few starts, these are all of them. Otherwise they are a sample of those that a
+        sketch models poorly: before trades, and before steps without a value, such as bids.
+        """
         if len(starts) <= self._finalists:
             return [start.at_us for start in starts]
         trades = [start for start in starts if not start.is_payment and start.weight]
@@ -296,8 +302,8 @@ class _Search:
         return [*spread(trades, self._side_finalists), *spread(others, self._side_finalists)]
 
     def before_orders(self, unserved: Mapping[str, Spans]) -> Iterator[int]:
-        """Yield the last start before each order whose party the outage leaves unserved. The order
-        then arrives as late as it can, and only a full run shows what escapes in the meantime."""
+        """Yield a start just before each order whose sender the outage cuts off. That delays the
+        order most, and only a full run shows what settles that the order should have blocked."""
         for party, due_us in self._orders:
             if party in unserved:
                 start_us = self._timing.before(due_us, max(unserved[party])[1])
@@ -310,10 +316,10 @@ class _Search:
             yield from tried.best(key, count)
 
     def early_starts(self, steps_us: Sequence[int], slack_us: int) -> list[int]:
-        """The starts of the longest halts, the longest first.
+        """Return the starts that make the network stop for longest, the worst first.
 
-        Validators start their timers only when the first step (``steps_us``) waits. So the lull
-        before that step adds to a halt, by up to ``slack_us``.
+        Validators start their timers only when a transaction waits (at one of ``steps_us``). An
+        outage that starts in the lull before one is thus noticed late, by up to ``slack_us``.
         """
         lulls_us = {}
         for previous_us, step_us in pairwise((0, *steps_us)):
@@ -345,12 +351,12 @@ class _Search:
 
 
 def _keys(harms: Iterable[Harm], measures: Sequence[Measure]) -> list[tuple[Measure, str]]:
-    """The (measure, unit) pairs of these ``measures`` that occur in any of the harms."""
+    """The (measure, currency) pairs of these ``measures`` that occur in any of the harms."""
     return sorted({key for harm in harms for key in harm if key[0] in measures})
 
 
 def _top_targets(results: Mapping[Target, _Tried], key: tuple[Measure, str]) -> list[Target]:
-    """The most harmful wider targets and institutions, by one measure in one unit."""
+    """The most harmful wider targets and institutions by ``key``, which is (measure, currency)."""
 
     def largest(target: Target) -> int:
         return max((harm.get(key, 0) for harm in results[target].harms.values()), default=0)
