@@ -1,6 +1,7 @@
-"""A Byzantine behaviour: signs CHECKPOINTs for invented states, and for heights not yet reached.
+"""Signs CHECKPOINTs for states that never existed, and for heights not yet reached.
 
-It tests that honest validators neither take such a checkpoint as stable nor try to fetch its state.
+This Byzantine behaviour tests that honest validators neither take such a checkpoint as stable nor
+try to fetch its state.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""A Byzantine behaviour: sends a batch that doesn't match its digest, or a digest of no batch.
+"""Sends a batch that doesn't match its digest, or a digest that belongs to no batch.
 
-The upper-case attributes, which the base class documents, describe the attack to searches and
+This is a Byzantine behaviour. Its upper-case attributes describe the attack to searches and
 reports.
 """
 
