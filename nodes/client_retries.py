@@ -4,11 +4,14 @@ A late result may mean that the network is overloaded, and retransmissions would
 two limits apply:
 
 - No request is retransmitted while results of earlier ones keep arriving.
-- After their first retransmission, all requests but the oldest share a small budget. The client
-  sends what it skipped as soon as a result shows that service is back.
+- After their first retransmission, all requests but the oldest share a small budget. Those that
+  exceed it are *skipped*, and are *made up* (sent late) once a result shows that service is back.
 
 Validators serve a client in order. So if a later request is final already, the earlier one or its
 replies were lost, and neither limit applies to it.
+
+The interval starts at the request time-out, and doubles. In a long outage it grows further, up to
+``max_retry_us``.
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ MAX_DOUBLINGS: Final = 1
 """How often the retransmission interval may double. The cap is low, because after a fault has
 ended, a request may wait a whole interval before it is sent again."""
 REPEATS_PER_TIMEOUT: Final = 8
-"""The budget for repeated retransmissions of requests that wait behind the oldest."""
+"""The budget: how many repeated retransmissions a time-out allows, besides those of the oldest."""
 SILENCE_SHARE: Final = 32
 """In a long outage, the retransmission interval grows to the outage's length divided by this."""
 
@@ -62,7 +65,8 @@ class Outstanding:
         self.sent = 1
         """The number of transmissions so far."""
         self.skipped = self.made_up = False
-        """Whether the rate limit skipped the last retransmission; whether it was sent later."""
+        """Whether the budget caused the last retransmission to be skipped, and whether ``make_up``
+        has ever sent this request."""
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
@@ -80,7 +84,7 @@ class RetrySchedule:
         self._max_retry_us: Final = max_retry_us(parameters)
         grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
         self._growth_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
-        """The silence after which the interval stops growing. By default, one doubling ends it."""
+        """How long an outage must last until the interval has reached its maximum."""
         self._outstanding: Final = outstanding
         self.timer_due_us: int | None = None
         self._highest_final = 0
@@ -90,7 +94,7 @@ class RetrySchedule:
         """When the budget allows the next repeated retransmission."""
         self._has_skipped = self._has_backed_off = False
         self._late_us = 0
-        """How late the timer was when it last found the oldest request overdue."""
+        """The delay with which the timer fired, the last time that the oldest request was due."""
 
     def on_sent(self, now_us: int) -> list[Effect]:
         """Set the timer for new requests, unless it fires by their due time anyway."""
@@ -182,18 +186,20 @@ class RetrySchedule:
         self._has_backed_off |= silent_us // SILENCE_SHARE > self.timeout_us << MAX_DOUBLINGS
         return min(silent_us // SILENCE_SHARE, self._max_retry_us)
 
-    # Long outages, whose retransmissions the simulator skips
+    # In a long outage, retransmissions become periodic. The simulator then jumps over many periods
+    # at once, and uses the following methods to detect that state and to account for the jump.
 
     def idle(self, now_us: int) -> Idle | None:
-        """The state and the period of the retransmissions; None while the period still grows."""
-        # It takes two more intervals until each request has waited the longest one in full.
+        """Describes the periodic state, for the simulator; None while the interval still grows."""
+        # After the growth ends, allow two more intervals until every request is on the longest one.
         if self._silent_us(now_us) <= self._growth_us + 2 * self._max_retry_us:
             return None
         state = [(number, len(open_.answers)) for number, open_ in self._outstanding.items()]
         return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
 
     def postpone(self, moved_us: int, periods: int) -> None:
-        """Move all due times by ``moved_us``, in which the timer was due ``periods`` times."""
+        """Account for a jump of ``moved_us``, during which the timer would have fired ``periods``
+        times."""
         for open_ in self._outstanding.values():
             open_.due_us += moved_us
             if not open_.skipped:
@@ -209,8 +215,8 @@ class RetrySchedule:
         return self._silent_us(now_us) > self._growth_us
 
     def repeat_until(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
-        """Count a steady schedule's retransmissions before ``now_us`` as done. Return each request
-        with their number, and the time until the timer is due."""
+        """Treat all periodic retransmissions before ``now_us`` as sent. Returns (request, number of
+        retransmissions) pairs, and the time until the timer is next due."""
         interval_us = self._max_retry_us
         repeats = []
         for open_ in self._outstanding.values():

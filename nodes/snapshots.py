@@ -59,15 +59,16 @@ class Snapshot(msgspec.Struct, frozen=True):
 class Snapshots:
     """Serves and assembles checkpoint states; implements ``consensus.protocol.StateStore``."""
 
-    def __init__(self, own: Callable[[], Trees], limits: Limits = DEFAULT_LIMITS) -> None:
-        """``own`` returns the validator's current hash trees, so only differences are fetched."""
-        self._own: Final = own
+    def __init__(self, local: Callable[[], Trees], limits: Limits = DEFAULT_LIMITS) -> None:
+        """``local`` returns the validator's current hash trees, so only differences are fetched."""
+        self._local: Final = local
         self._limits: Final = limits
         self._held: Final[SortedDict[Sequence, Snapshot]] = SortedDict()
         self._stable: list[Sequence] = []
         self.leased: tuple[Sequence, ...] = ()
         """The checkpoints that peers were still fetching at the last stable checkpoint."""
         self._target: CheckpointState | None = None
+        """The checkpoint that is being fetched. The next three attributes hold its parts so far."""
         self._header: Header | None = None
         self._entries: TreeAssembler | None = None
         self._replies: TreeAssembler | None = None
@@ -93,7 +94,8 @@ class Snapshots:
     def settle(self, sequence: Sequence, leased: tuple[Sequence, ...] = ()) -> None:
         """Mark ``sequence`` as stable and drop snapshots older than the previous stable one.
 
-        All stay while any peer is fetching a state (``leased``), as it may ask for any of them.
+        ``leased`` lists the checkpoints that peers are fetching. If there are any, no snapshot is
+        dropped for its age, because such a peer may ask for any of them.
         """
         self._stable = [*self._stable, sequence][-STABLE_KEPT:]
         self.leased = leased
@@ -126,18 +128,16 @@ class Snapshots:
         """Begin to fetch ``state``, reusing the pieces of any unfinished transfer."""
         if self._entries is not None:
             self._earlier = self._entries
-        before, self._replies = (
-            self._replies,
-            TreeAssembler(state.reply_root, *self._local_trees(1)),
-        )
-        if before is not None:
-            self._replies.resume(before)
+        unfinished = self._replies
+        self._replies = TreeAssembler(state.reply_root, *self._local_trees(1))
+        if unfinished is not None:
+            self._replies.resume(unfinished)
         self._target = state
         self._header = self._entries = None
 
     def _local_trees(self, which: int) -> list[StateTree]:
         """The local trees whose subtrees need no fetching: 0 for states, 1 for reply tables."""
-        return [self._own()[which], *(held.trees[which] for held in self._held.values())]
+        return [self._local()[which], *(held.trees[which] for held in self._held.values())]
 
     def missing(self) -> Iterator[str]:
         """Yield the paths of the snapshot pieces still to fetch, starting with the block header."""

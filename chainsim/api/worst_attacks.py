@@ -37,7 +37,7 @@ from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
 RESTS: Final = "Within its span, this fault acts only around the business; the file has the times."
-"""Added to the description of a fault that the saved file confines to the times with business."""
+"""Added to a fault's description if, in the saved file, it pauses while the scenario is idle."""
 FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrower windows")
 """The shrinking passes that change nothing but faults."""
 
@@ -48,26 +48,26 @@ def worst_of(
     """Shrink the worst distinct attacks for up to ``limit_s``, and save them in ``folder``. Ctrl-C
     ends the shrinking, and marks ``sweep`` as interrupted."""
     start_ns = wall_clock.now_ns()
-    chosen: list[tuple[Trial, bool]] = []
-    # Each entry is a trial, and whether its shrinking finished.
+    chosen: list[tuple[Trial, bool]] = []  # (trial, whether its shrinking finished)
     for trial in search.ranked():
         if len(chosen) < SHOWN and all(_differs(trial.attack, worse.attack) for worse, _ in chosen):
             left_s = (limit_s - wall_clock.seconds_since(start_ns)) / (SHOWN - len(chosen))
-            small = trial, False
+            shrunk = trial, False
             try:
                 if left_s > 0 and not sweep.interrupted:
-                    small = _shrunk(search, trial, left_s, observer)
+                    shrunk = _shrink(search, trial, left_s, observer)
             except KeyboardInterrupt:
                 sweep.interrupted = True
-            chosen.append(small)
+            chosen.append(shrunk)
     chosen.sort(key=lambda entry: -entry[0].harm)
     # An escape is a settlement that an authority's order, such as a freeze, would have stopped but
-    # for the attack. That attack is listed separately, unless a chosen one shows the same.
+    # for the attack. The search's best attack of that kind is listed separately, unless a chosen
+    # attack causes the same escapes.
     escape = search.escape
     if escape and any(trial.effect.escaped == escape.effect.escaped for trial, _ in chosen):
         escape = None
-    # These attacks took more simulated events than a run may.
-    unfinished = [_saved(search, trial, folder, shrunk=False) for trial in search.over_budget]
+    # Also save the attacks whose runs were aborted for exceeding the limit on simulated events.
+    unfinished = [_save(search, trial, folder, shrunk=False) for trial in search.over_budget]
     return Worst(
         metric=search.goal.metric,
         lowest=search.goal.lowest,
@@ -75,10 +75,10 @@ def worst_of(
         no_evidence=search.goal.no_evidence,
         baseline=search.baseline,
         own_faults=len(search.attacks.base.faults),
-        attacks=tuple(_saved(search, trial, folder, shrunk=done) for trial, done in chosen),
+        attacks=tuple(_save(search, trial, folder, shrunk=done) for trial, done in chosen),
         unknown=search.unknown,
         named=search.attacks.named,
-        escape=_saved(search, escape, folder, shrunk=False) if escape else None,
+        escape=_save(search, escape, folder, shrunk=False) if escape else None,
         max_events=search.job.max_events,
         over_budget=len(search.over_budget),
         over_budget_files=tuple(attack.file for attack in unfinished),
@@ -87,17 +87,19 @@ def worst_of(
 
 
 def _differs(attack: Attack, worse: Attack) -> bool:
-    """Whether ``attack`` shares no method with ``worse``, or uses only one of its several."""
+    """Whether ``attack`` is worth showing beside the more harmful ``worse``: it uses entirely other
+    methods, or shows the effect of just one of ``worse``'s several methods."""
     methods = attack.methods
     return methods.isdisjoint(worse.methods) or (len(methods) == 1 and methods != worse.methods)
 
 
-def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) -> tuple[Trial, bool]:
+def _shrink(search: Search, trial: Trial, limit_s: float, observer: Observer) -> tuple[Trial, bool]:
     """The simplest attack that is as harmful as ``trial``, and whether shrinking finished."""
     attacks, base_faults = search.attacks, len(search.attacks.base.faults)
 
     def candidates(simplify: Pass, scenario: Scenario) -> Iterator[Scenario]:
-        """Simplifies only the attack's faults; each must keep an attacker that causes it."""
+        """Yields simpler versions of the attack. The scenario's own faults stay as they are, and
+        every remaining fault must still be caused by an attacker."""
         for simpler in simplify(replace(scenario, faults=scenario.faults[base_faults:])):
             attack = trial.attack._replace(faults=simpler.faults)
             if attack.faults and all(map(attack.actors, attack.faults)):
@@ -112,7 +114,7 @@ def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) ->
             attacks.scenario(trial.attack),
             Outcome(seed=attacks.base.seed, found=(), effect=trial.effect),
             # A simpler attack is accepted if it does nearly as much harm as the original.
-            lambda *run: (found := rated(*run)) is not None and found.matches(trial),
+            lambda *run: (simpler := rated(*run)) is not None and simpler.matches(trial),
             search.run,
             Budget(limit_s),
             on_step,
@@ -121,7 +123,7 @@ def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) ->
     return rated(work.scenario, work.outcome) or trial, complete
 
 
-def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> WorstAttack:
+def _save(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> WorstAttack:
     """Write an attack's scenario into ``folder``, and return its description for the report."""
     attack, metric = trial.attack, search.goal.metric
     actors = [attack.actors(fault) for fault in attack.faults]
@@ -160,6 +162,7 @@ def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
         chosen = (
             f" In this attack, the delay is {seconds(fault.delay)} instead." if fault.delay else ""
         )
-        # The docstring says what the behaviour tries, which this run need not have achieved.
+        # The first line of the behaviour's module docstring says what it tries to do. It is called
+        # a plan, because this run need not have achieved it.
         return f"{phrase}. Its plan: {str(module.__doc__).splitlines()[0]}{chosen}"
     return f"{phrase}." if "{who}" in fault.PHRASE else f"At {who}, {phrase}."

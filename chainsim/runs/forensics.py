@@ -1,9 +1,9 @@
 """Finds the validators that caused a fork, from a run's stored findings or else by a replay.
 
-The replay archives each honest validator's decisions and protocol-specific records, and
-``consensus.accountability.forensics`` analyses them. A run recorded by another version may diverge
-on replay. The archive is then valid only up to the first difference, and later forks are read from
-the recorded trace.
+The replay keeps each honest validator's decisions and logs, and
+``consensus.accountability.forensics`` analyses them. A run that another version of chainsim
+recorded may replay differently. The replay is then trusted only up to the first difference, and
+later forks are read from the recorded trace.
 """
 
 from __future__ import annotations
@@ -40,24 +40,28 @@ def investigate_run(
     lost_code: str = "",
 ) -> Investigation:
     """Investigates the forks of the run in ``folder``; replays it unless it stores its findings.
-    ``lost_code`` is the reason, if any, why the user's own code is not available for a replay.
+    If the run used a user's code that is no longer available, ``lost_code`` says why.
 
     Writes nothing. Raises ``NotReproducible`` if the run can't be repeated and has no trace.
     """
-    if is_withheld(scenario.consensus.protocol):  # only the protocol can read its logs
+    # Without the code of a user's protocol, nothing can interpret that protocol's logs.
+    if is_withheld(scenario.consensus.protocol):
         raise NotReproducible(lost_code)
     if stored := stored_forks(folder, scenario):
         return stored
     recorded = recorded_of(folder)
-    # The user's checks never affect the validators' logs.
+    # Drop the user's own checks: they don't affect the validators, so the replay doesn't need them.
     expect = msgspec.structs.replace(scenario.expect, checks=None)
     scenario = msgspec.structs.replace(scenario, expect=expect)
     simulation = build(scenario, Recorder(), legacy=legacy_of(recorded), baseline="unread")
+    # A run of real processes can't be replayed either. Without a replay, only the trace is used.
     obstacle = REAL if recorded is not None and recorded.real else lost_code
     if obstacle:
         if not (folder / run_folder.TRACE).exists():
             raise NotReproducible(obstacle)
-        return _completed(simulation.measurement.forks.logs.keep().investigate(), folder, obstacle)
+        return _add_recorded(
+            simulation.measurement.forks.logs.keep().investigate(), folder, obstacle
+        )
     comparison = comparison_with(folder, recorded, simulation.recorder)
     archive = simulation.measurement.forks.logs.keep()
     result, _ = play(simulation, progress)
@@ -65,6 +69,7 @@ def investigate_run(
     if recorded is None or not complete or recorded.digest == result.digest:
         is_interrupted = result.ended == "interrupted"
         return msgspec.structs.replace(archive.investigate(), interrupted=is_interrupted)
+    # The replay differs from the recording. Find where, and use it only up to there.
     difference = None if comparison is None else comparison.finish()
     if difference is None or difference.at_us is None:
         by = f"\n{recorded.by_another}" if recorded.by_another else ""
@@ -73,13 +78,14 @@ def investigate_run(
             f"now {result.digest}{by}"
         )
     known = archive.investigate(difference.at_us)
-    return _completed(
+    return _add_recorded(
         known, folder, f"{recorded.by_another or CHANGED}\nfirst difference: {difference}"
     )
 
 
-def _completed(known: Investigation, folder: Path, divergence: str) -> Investigation:
-    """Extends the findings of a diverged replay with the forks and proofs in the run folder."""
+def _add_recorded(known: Investigation, folder: Path, divergence: str) -> Investigation:
+    """Adds the forks and the evidence in the run folder to ``known``, the findings of a partial or
+    missing replay. ``divergence`` tells the user why the replay fell short."""
     seen = {fork.first.sequence for fork in known.findings.forks}
     decided = _decisions(folder / run_folder.TRACE, frozenset(known.honest))
     forks = (*known.findings.forks, *(f for f in forks_of(decided) if f.first.sequence not in seen))

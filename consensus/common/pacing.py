@@ -6,7 +6,9 @@ requests that it has in flight to what recent blocks have shown to fit. The back
 the pool, where it delays no vote. There is no limit until blocks are slow or the leader changes.
 
 The *load* of a block is the number of requests that were in flight (proposed but not executed) with
-it. Slowness that smaller blocks can't cure, such as distance or lost messages, must set no limit.
+it. A block is *slow* if it takes longer than ``target_us``. Only slowness that is due to load
+should lower the limit. So the pacer allows for the network's own latency, and *excuses* (ignores)
+slow blocks after a lost message.
 """
 
 from __future__ import annotations
@@ -48,7 +50,8 @@ class Pacer:
         """(load, duration, end) of the first in the current series of slow blocks."""
         self._period_us: Final = parameters.request_timeout_us
         self._period_end_us = self._executed = self._executed_before = 0
-        """When the throughput period ends; the requests executed in it and in the one before."""
+        """Throughput is counted in periods of one request time-out. These are the end of the
+        current period, and the number of requests executed in it and in the previous one."""
 
     @property
     def is_limiting(self) -> bool:
@@ -79,7 +82,8 @@ class Pacer:
 
     def lost(self) -> None:
         """Note a lost message, so that the next few slow blocks don't lower the request limit."""
-        if self._excused > EXCUSED_PER_LOSS:  # loss is frequent, so no block may ever be fast
+        # Under frequent loss there may never be a fast block to raise the limit, so raise it here.
+        if self._excused > EXCUSED_PER_LOSS:
             self.limit = min(self._max, 2 * self.limit)
         self._excused = min(self._excused + EXCUSED_PER_LOSS, 4 * EXCUSED_PER_LOSS)
 
@@ -108,18 +112,21 @@ class Pacer:
             floor = 2 * self.limit if 4 * took_us <= target_us else self.limit
             self.limit = min(self._max, max(floor, fitting))
             return
-        # Blocks that one stall delayed end together, so each takes less time than the one before.
-        # Lower the limit only for a large load, or if this block began after the first slow one
-        # had ended, or took even longer.
-        first = self._first_slow = self._first_slow or (load, took_us, now_us)
-        if load >= LARGE_LOAD or began_us >= first[2] or took_us > first[1]:
+        # A single stall delays several blocks, which must not count as several slow ones. They end
+        # together, so each takes less time than the one before. A block is new evidence if it began
+        # after the first slow one had ended, or took even longer. A large load needs no second one.
+        self._first_slow = self._first_slow or (load, took_us, now_us)
+        _, first_took_us, first_end_us = self._first_slow
+        if load >= LARGE_LOAD or began_us >= first_end_us or took_us > first_took_us:
             self.limit = min(self._max, max(MIN_IN_FLIGHT, min(fitting, 3 * load // 4)))
 
     def _update_latency(self, load: int, took_us: int) -> None:
         """Estimate the network's own latency from blocks whose duration isn't due to load."""
         first = self._first_slow
-        # With a quarter of the load, the block still took three quarters of the time.
+        # Load isn't the cause if a quarter of the first slow block's load still takes three
+        # quarters of its time.
         unaffected = first is not None and 4 * load <= first[0] and 4 * took_us >= 3 * first[1]
         is_tiny = load == 1 or max(load, self.limit) <= MIN_IN_FLIGHT
         if is_tiny or unaffected or took_us < self._latency_us:
+            # A latency below a third of the threshold for slow blocks is treated as none.
             self._latency_us = took_us if 3 * took_us > self._slow_us else 0

@@ -3,10 +3,12 @@
 Such an *external* protocol is a user's program, which exchanges JSON with the simulator. It orders
 *tokens*, short strings that stand for batches of requests, and its messages travel as ``Packet``.
 
-The name is ``exec:COMMAND`` until the command has answered the ``hello`` handshake. The answer then
-becomes part of the name, as in ``exec+crash+ordered+5000000us:COMMAND``, so a reader of a stored
-scenario or run gets the declaration without starting anything.
-``chainsim/users_protocols/external`` runs the process.
+The protocol's name is ``exec:COMMAND`` until the command has answered the ``hello`` handshake. The
+answer declares its properties, such as the faults that it tolerates, and becomes part of the name:
+``exec+crash+ordered+5000000us:COMMAND``. So a stored scenario or run can be read without starting
+the program. ``chainsim/users_protocols/external`` runs the process.
+
+A *milestone* is a named event that a node records in the run's trace.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 PREFIX: Final = "exec:"
 NOTE: Final = "note"
+"""The milestone for a node's free-form note."""
 INVALID_DECISION: Final = "invalid-decision"
 """The milestone of a node that decided a value which was never submitted."""
 PARENT: Final = "parent"
@@ -51,7 +54,7 @@ _NAME: Final = re.compile(
 
 
 class Packet(Message, frozen=True, dict=True, tag="packet"):
-    """An opaque message from one instance of an external protocol to another."""
+    """A message between two nodes of an external protocol. The simulator doesn't interpret it."""
 
     TYPE: ClassVar[str] = "packet"
     WAITS_FOR_DISK: ClassVar[bool] = False
@@ -73,33 +76,35 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
 
     def text(self) -> str:
         """The data as JSON text for display, cut after ``MAX_SHOWN`` characters."""
-        text = self.data[: 4 * MAX_SHOWN + 1].decode(errors="replace")
+        text = self.data[: 4 * MAX_SHOWN + 1].decode(errors="replace")  # up to 4 bytes a character
         return text if len(text) <= MAX_SHOWN else text[:MAX_SHOWN] + "…"
+
+    # The next five attributes tell a Byzantine sender how to forge variants of this packet. These
+    # are their defaults. They are no struct fields, so they don't change its size or signature.
 
     @lazy
     def mutable(self) -> Mapping[str, Path]:
-        """The name and path of each value in ``data`` that a Byzantine sender may alter. This is
-        not a struct field, so it doesn't affect runs with honest validators."""
+        """Name -> path of each value in ``data`` that may be altered."""
         return {}
 
     @lazy
     def signer_keys(self) -> tuple[str | int, ...]:
-        """The keys and indexes under which ``data`` names signers; not a struct field either."""
+        """The keys and indexes under which ``data`` names the nodes that signed something."""
         return ()
 
     @lazy
     def ranges(self) -> Mapping[str, tuple[int, int]]:
-        """For a Byzantine sender: the declared minimum and maximum of mutable numbers, by name."""
+        """Name -> the declared (minimum, maximum) of each number that may be altered."""
         return {}
 
     @lazy
     def rivals(self) -> Mapping[str, str]:
-        """For a Byzantine sender: a valid new token for each token in ``data``."""
+        """Each token in ``data`` -> another valid token that can replace it."""
         return {}
 
     @lazy
     def admits(self) -> Callable[[Any], bool]:
-        """For a Byzantine sender: tells whether a receiver could parse a forgery of ``data``."""
+        """A test of whether a receiver could parse an altered version of ``data``."""
         return lambda _document: True
 
     def mutable_values(self) -> dict[str, Any]:
@@ -148,8 +153,8 @@ def values_in(document: Any, mutable: Mapping[str, Path]) -> dict[str, Any]:
 
 
 def known_term(view: View | None) -> View | None:
-    """The term of an external node or its decision, or None if it is unknown. The view stays 0
-    until the node reports a leader, which is optional, so 0 proves nothing."""
+    """Returns the term (view) of an external node or its decision, or None if it is unknown.
+    Reporting a term is optional, and the view stays 0 without it, so 0 counts as unknown."""
     return view or None
 
 
@@ -192,7 +197,8 @@ def name_of(
 
 
 class HostedDeclaration(OpaqueDeclaration, frozen=True, kw_only=True, dict=True):
-    """Declares a ``Node`` or an external program."""
+    """The declaration of a user's own protocol: a ``chainsim.Node`` class or an external
+    program."""
 
     @property
     def is_hosted(self) -> bool:

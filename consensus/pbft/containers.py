@@ -1,7 +1,11 @@
 """The limits on what PBFT's own tables may hold, so that no peer can exhaust a replica's memory.
 
-The check ``bounded-memory`` tests them during runs. Each ``Bound`` gives some tables by name, their
-limit in words, and a predicate on a table. See ``consensus.common.self_checks.containers``.
+The check ``bounded-memory`` tests them during runs. Each ``Bound`` has three parts: the tables by
+name, the limit in words for the failure message, and a predicate that each table ``t`` must pass.
+
+The helpers from ``consensus.common.self_checks.containers`` build the common limits: ``in_window``
+allows only sequence numbers within the log's window, ``per_node`` only known nodes as keys, and
+``per_party`` only the ledger's parties. ``inner`` yields the values of a nested table.
 """
 
 from __future__ import annotations
@@ -25,11 +29,13 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     epoch, window, timeouts = core.committee.epoch, core.parameters.window, core.timeouts
 
     def is_pending(message: ViewChange | NewView) -> bool:
+        """Whether the message concerns a view of this epoch that the replica has yet to enter."""
         is_later = message.view > core.slot_view or (message.view == core.view and not core.active)
         return is_later and message.epoch == epoch
 
     yield in_window(core, {"slots": core.slots})
     yield Bound({"normal.held": core.normal._held}, "at most a window", lambda t: len(t) <= window)
+    # Votes that are buffered for later must be for a later view, or lie above the high watermark.
     yield Bound(
         {"normal.future.kept": core.normal.future._kept},
         "only later views and windows",

@@ -1,7 +1,9 @@
 """The shared state of a PBFT replica's components, and PBFT's protocol hooks.
 
-Normal case, view change and time-outs hold a ``Core`` and reach each other, and the parts that all
-protocols have in common (``consensus.common``), through it.
+A replica is split into components, such as the normal case, the view change and the time-outs. Each
+holds the one ``Core``, and reaches the others through it. The components that all protocols share
+(``consensus.common``) call the *hooks* below, which ``consensus.common.core`` documents. Rule
+numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -136,14 +138,16 @@ class Core(common.Core):
         self.normal.vote_again()
 
     def records(self) -> Iterable[LogRecord]:
-        """The vote log records to keep at compaction: certificates, proposals and view changes."""
+        """The records to keep when the vote log is compacted: certificates, proposals and view
+        changes. The vote log is the disk's record of what this replica has signed."""
         for slot in self.slots.values():
             if slot.certificate is not None:
                 yield PreparedRecord(slot.certificate)
                 if slot.certificate_batch is not None and (
                     slot.pre_prepare is None or slot.pre_prepare.digest != slot.certificate.digest
                 ):
-                    # The batch of an older view's certificate lies only in its proposal.
+                    # The certificate is from an earlier view, and the slot's current proposal has
+                    # another batch or none. So save the certificate's own proposal, with its batch.
                     proposal = slot.certificate.pre_prepare.with_batch(slot.certificate_batch)
                     yield AcceptedRecord(proposal)
         if self.current_view.began is not None:
@@ -153,10 +157,10 @@ class Core(common.Core):
                 yield AcceptedRecord(slot.pre_prepare)
         if self.current_view.left is not None:
             yield self.current_view.left
-        made = self.entrance.entries.get(self.id)
-        if made is not None:
+        pending = self.entrance.entries.get(self.id)
+        if pending is not None:
             # This replica has signed and sent a NEW-VIEW, but still waits for a checkpoint or a
             # batch. Without the record it could sign a different NEW-VIEW for the same view after a
             # crash (rule 24).
-            voters = tuple(made.view_changes[s] for s, _ in made.new_view.view_changes)
-            yield NewViewRecord(made.new_view, voters)
+            voters = tuple(pending.view_changes[s] for s, _ in pending.new_view.view_changes)
+            yield NewViewRecord(pending.new_view, voters)

@@ -83,7 +83,8 @@ class Slot:
         """The first signed proposal, even if it was refused; kept only as evidence (rule 33)."""
         self.committed_us = 0
         self.load = 0
-        """The requests in flight after this replica proposed the slot; 0 if another did."""
+        """For flow control: the number of requests that were in flight once this replica had
+        proposed the slot; 0 if another replica proposed it."""
         self.accepted_us = 0
         """Local time at which ``pre_prepare`` was accepted."""
         self.prepares: Ballot[Prepare] = Ballot()

@@ -2,7 +2,8 @@
 
 QBFT decides one block at a time. The *height* is that block's number, and a *round* is one attempt
 to decide it. The hooks are documented in ``consensus.common.core``, whose components call them.
-Rule numbers are those of ``consensus/qbft/README.md``.
+Rule numbers are those of ``consensus/qbft/README.md``. The *vote log* is the disk's record of what
+this replica has signed, and the *sign guard* stops it from signing two conflicting messages.
 """
 
 from __future__ import annotations
@@ -70,7 +71,8 @@ class Core(core.Core):
 
     @property
     def is_open(self) -> bool:
-        """Whether the next height is undecided here, and lies inside the window and the epoch."""
+        """Whether the replica can work on the next height: it is not known to be decided, and is
+        not above ``high``, the limit that the log's window and the epoch's end set."""
         return self.passed <= self.executed < self.high
 
     @property
@@ -96,8 +98,8 @@ class Core(core.Core):
 
     @property
     def is_primary(self) -> bool:
-        """Whether this replica proposes in this round. No round is ever pending, so a leader that
-        may vote may also propose."""
+        """Whether this replica proposes in this round. Unlike PBFT, QBFT has no phase between two
+        rounds, so a leader that may vote may also propose."""
         return self.may_vote and self.leader == self.id
 
     def remember(self, record: LogRecord) -> None:
@@ -148,8 +150,8 @@ class Core(core.Core):
         self.last = state.proposer or ""
         self.rounds.absent.clear()
         self.schedule.follow(None)
-        # A diverged replica may have decided later heights. It must fetch their blocks again, and
-        # would ignore those of which it still has a decision.
+        # After a state transfer, forget later decisions. A replica whose state was wrong may have
+        # made some. It must fetch those blocks again, but would skip any that it knows as decided.
         self.agreement.decisions.clear()
         self.agreement.early.drop_distant()
         self.agreement.begin_height()
@@ -159,8 +161,8 @@ class Core(core.Core):
         self.rounds.follow_again()
 
     def records(self) -> Iterable[LogRecord]:
-        """The records that survive compaction, in boot order: decided height, prepared block, last
-        own ROUND-CHANGE, accepted proposal."""
+        """The records to keep when the vote log is compacted, in the order in which a boot reads
+        them: decided height, prepared block, last own ROUND-CHANGE, accepted proposal."""
         yield DecidedRecord(max(self.executed, self.passed))
         if not self.options.remember_round:
             return

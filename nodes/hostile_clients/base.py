@@ -93,7 +93,7 @@ class Attack:
         self.attacker: Final = attacker
         self.claim: Final = claim
         self.innocent = False
-        """Whether an honest client could have made the last step."""
+        """Whether the last step was harmless, as an honest client's, and so counts as no attack."""
 
     def act(self) -> list[Effect]:
         """Return the effects of one attack step, in order."""
@@ -112,10 +112,12 @@ class Rogue:
     def __init__(
         self, inner: Node, make: Callable[[Callable[[], int]], Attack], key: TimerKey
     ) -> None:
+        """``make`` builds the attack, given a function that reserves the next request number."""
         self.inner = inner
         self.key: Final = key
         self.attack: Final = make(self.claim_number)
         self.touched = Touched()
+        """Counts the attack's steps and their effects, for the run's summary."""
         self._interval_us: Final = self.attack.attacker.tactics.interval_us
 
     @property

@@ -1,8 +1,12 @@
 """The timetable in which weekends and holidays (*closed days*) take virtual time too.
 
-It applies to scenarios with ``calendar.day = "24h"``, from version 3 of the format on. Business
-days keep their numbers and their 24 hours. Closed days lie between them, so a timer or a repair
-that begins on Friday evening may end on Saturday. An *ordinal* is a date's ``toordinal()``.
+A timetable maps the simulator's time to business days, which are numbered from 0. Normally each
+business day directly follows the last. Here closed days lie between them, so a timer or a repair
+that begins on Friday evening may end on Saturday. This applies to scenarios with
+``calendar.day = "24h"``, from version 3 of the file format on.
+
+``openings_us`` has the times at which the scenario opens its first days; later days follow the
+calendar. An *ordinal* is a date's ``toordinal()``.
 """
 
 from __future__ import annotations
@@ -24,13 +28,15 @@ class RealWeeks(Timetable):
     """
 
     def number_at(self, at_us: int) -> int:
+        """The number of the business day at ``at_us``; on a closed day, that of the last one."""
         if at_us < self.openings_us[-1]:
             return super().number_at(at_us)
         passed = (at_us - self.openings_us[-1]) // CLOCK_DAY_US
-        # The business day before the first one that follows the date of ``at_us``.
+        # Find the first business day after the date of ``at_us``, and go back by one.
         return self._number_from(self._ordinal_of(len(self.openings_us) - 1) + passed + 1) - 1
 
     def span_us(self, number: int) -> tuple[int, int]:
+        """The start and the length of a business day, without the closed days that follow it."""
         last = len(self.openings_us) - 1
         if number >= last:
             passed = self._ordinal_of(number) - self._ordinal_of(last)
@@ -40,6 +46,7 @@ class RealWeeks(Timetable):
         return start_us, min(gap_us, max(CLOCK_DAY_US, gap_us - closed_us))
 
     def __contains__(self, at_us: int) -> bool:
+        """Whether ``at_us`` lies in a business day."""
         return at_us < self.end_of(self.number_at(at_us))
 
     def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
@@ -52,9 +59,11 @@ class RealWeeks(Timetable):
             from_us = close_us
 
     def within(self, from_us: int, until_us: int) -> int:
+        """The total business time between two times."""
         return sum(end_us - start_us for start_us, end_us in self.periods(from_us, until_us))
 
     def day_at(self, at_us: int) -> tuple[datetime.date, int, int]:
+        """The date, start and length of the calendar day at ``at_us``, even if it is closed."""
         number = self.number_at(at_us)
         if at_us < (end_us := self.end_of(number)):
             return super().day_at(at_us)
@@ -69,6 +78,7 @@ class RealWeeks(Timetable):
         return at_us if at_us in self else self.span_us(self.number_at(at_us) + 1)[0]
 
     def _time_on_closed_day(self, moment: datetime.datetime) -> int:
+        """Converts a date and time on a closed day to the simulator's time."""
         following = self._number_from(moment.toordinal())
         closed_since = datetime.datetime.fromordinal(self._ordinal_of(following - 1) + 1)
         at_us = self.end_of(following - 1) + (moment - closed_since) // TICK

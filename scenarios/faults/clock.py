@@ -1,8 +1,11 @@
 """Wrong clocks: ``skew``, ``drift`` and ``jump``.
 
 A node takes the block times of its proposals from its clock, and measures its time-outs by it (PBFT
-rule 8). A validator whose clock is wrong by more than the drift bound counts as Byzantine
-(docs/reference/faults-and-adversary.md).
+rule 8). A validator whose clock is wrong by more than ``CLOCK_DRIFT_US`` counts as Byzantine, which
+``makes_hostile`` reports (docs/reference/faults-and-adversary.md).
+
+``primitives`` translates a fault into what the simulator applies: ``Step`` shifts a clock, and
+``Pace`` changes its speed. The base class ``Fault`` explains the upper-case class constants.
 """
 
 from __future__ import annotations

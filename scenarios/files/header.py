@@ -1,9 +1,13 @@
 """Finds the header row in a user's data file, and matches its cells to the expected columns.
 
 A header may stand below titles, and may carry a unit, as in "Amount (EUR million)". Each expected
-``Column`` has a *key*, such as ``amount``, and the names that it may go by. If columns are missing
-or ambiguous, the error is a *question* (``OptionNeeded``) that shows the user which option to add.
-A text file arrives as several sheets, one for each separator that it may use.
+``Column`` has a *key*, such as ``amount``, and the names that it may go by. The user's options
+(``Reading``) can also map a key to a header, as in ``columns = { amount = "Betrag" }``. If columns
+are missing or ambiguous, the error is a *question* (``OptionNeeded``) that shows which option to
+add.
+
+A text file's separator isn't known in advance, so the file arrives as several ``Sheet`` objects,
+one for each candidate separator.
 """
 
 from __future__ import annotations
@@ -62,11 +66,11 @@ def match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None:
         if name in column.names:
             return column, ""
         parts = name.split()
-        for cut in range(len(parts) - 1, 0, -1):
-            if parts[cut] not in column.units:
+        for unit_start in range(len(parts) - 1, 0, -1):
+            if parts[unit_start] not in column.units:
                 break
-            if " ".join(parts[:cut]) in column.names:
-                return column, " ".join(parts[cut:])
+            if " ".join(parts[:unit_start]) in column.names:
+                return column, " ".join(parts[unit_start:])
     return None
 
 
@@ -96,7 +100,8 @@ def find(
                 continue
             places, clash = _places(sheet, index, columns, options, rest=rest)
             if places and _lacking(Header(sheet, index, places), columns, options):
-                # Signs are tried second, so that "Value (R$)" doesn't compete with "Amount".
+                # Retry with local currency signs understood as units. The first attempt ignores
+                # them, so that "Value (R$)" doesn't compete with a plain "Amount".
                 places, clash = _places(sheet, index, columns, options, rest=rest, signs=True)
             header = Header(sheet, index, places)
             if not _lacking(header, columns, options):
@@ -108,7 +113,8 @@ def find(
     if not best:
         if not others:
             raise FileError("is empty", remedy=Remedy.EXPORT)
-        # A mark that splits all rows alike is the separator, and any other belongs to the cells.
+        # No row has all columns, so the error describes the row that looks most like a header. If
+        # a separator gives all rows the same number of cells, only its sheets are considered.
         even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
         others = [header for header in others if header.sheet.separator in even] or others
         likeliest = max(others, key=lambda header: _rank_as_header(header, options))
@@ -131,26 +137,29 @@ def _is_evenly_split(sheet: Sheet) -> bool:
 def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float, int]:
     """A sort key for how much a row looks like the header, when no row has all columns.
 
-    A header that the options supply ranks first. Then come the number of columns that options name,
-    the number of text cells with data below them, and the number of all such cells.
+    A header that the options supply (its line number is 0) ranks first. Ties are broken by the
+    number of columns that the options map, then by the number of text cells with data below them,
+    then by the number of all cells with data below them.
     """
     row, *below = header.sheet.rows[header.index : header.index + 4]
     filled = {n for lower in below for n, cell in enumerate(lower.cells) if cell != ""}
-    heads = [cell for n, cell in enumerate(row.cells) if cell != "" and n in filled]
-    heads_data = any(
+    titles = [cell for n, cell in enumerate(row.cells) if cell != "" and n in filled]
+    is_above_numbers = any(
         len(lower.cells) == len(row.cells) and "number" in map(kind_of, lower.cells)
         for lower in below[:1]
     )
-    is_comment = str(row.cells[0]).startswith("# ") and not heads_data
-    texts = 0 if is_comment else sum(kind_of(cell) == "text" for cell in heads)
+    is_comment = str(row.cells[0]).startswith("# ") and not is_above_numbers
+    texts = 0 if is_comment else sum(kind_of(cell) == "text" for cell in titles)
     mapped = sum(key in options.columns for key, _ in header.places.values())
-    return not row.line, mapped, texts + len(header.places) / 2 if len(heads) > 1 else 0, len(heads)
+    text_score = texts + len(header.places) / 2 if len(titles) > 1 else 0
+    return not row.line, mapped, text_score, len(titles)
 
 
 def _without_header(
     sheets: list[Sheet], columns: tuple[Column, ...], options: Reading
 ) -> FileError | None:
-    """The question about a file that begins with data in place of a header; else None."""
+    """If the file has no header and begins with data, returns the error that asks the user to name
+    its columns. Otherwise returns None."""
     skipped = SkippedLines(options)
     sheet = bare_sheet(
         replace(sheet, rows=tuple(row for row in sheet.rows if row.line not in skipped))
@@ -186,7 +195,7 @@ def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
 
 
 def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
-    """The keys of the required or mapped columns that a row lacks."""
+    """Returns the keys that are required, or mapped in the options, but missing from ``header``."""
     matched = {key for key, _ in header.places.values()}
     given = {
         *matched,
@@ -195,6 +204,8 @@ def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> l
     }
     others = {str(cell) for n, cell in enumerate(header.title) if n not in header.places}
     others -= {"", *options.where}
+    # If every unrecognised header is irrelevant (a note, a row number), none of them can be the
+    # required column, so a matched column that may replace it is accepted instead.
     if all(HARMLESS.fullmatch(words(title)) or options.ignores(title) for title in others):
         given |= {c.replaces for c in columns if c.key in matched and c.replaces}
     required = [c.key for c in columns if c.required and not given & {c.key, c.alternative}]
@@ -210,8 +221,11 @@ def _places(
     rest: bool,
     signs: bool = False,
 ) -> tuple[Places, FileError | None]:
-    """Match a row's cells to the expected columns; also return an error if two match the same.
-    With ``signs``, a header also matches if it has a local currency sign."""
+    """Matches the cells of the row ``index`` to the expected columns.
+
+    Returns the matches, and an error if two cells match the same column. With ``signs``, a local
+    currency sign such as "R$" is accepted as a header's unit.
+    """
     row = sheet.rows[index]
     places, clash = _mapped(sheet, index, columns, options), None
     taken: dict[str, int] = {}
@@ -222,6 +236,7 @@ def _places(
         has_money_unit = matched is not None and matched[1] and "$" in matched[0].units
         if has_money_unit or (signs and matched is None):
             matched = match(with_codes(cell, options.codes), columns) or matched
+        # A header with several meanings counts only if some cell below it fits this column.
         if matched and (fits := matched[0].fits) and (below := cells_below(sheet, index, number)):
             matched = matched if any(map(fits, below)) else None
         key = matched[0].key if matched else words(cell).replace(" ", "_")
@@ -230,6 +245,7 @@ def _places(
         if matched is None and rest:
             places[number] = (key, "")
         elif matched is not None:
+            # Of two headers for one column, keep the one with the preferred name, if there is one.
             if key in taken and matched[0].ranked:
                 ranks = [_rank(title, matched[0]) for title in (row.cells[taken[key]], cell)]
                 if ranks[0] < ranks[1]:
@@ -279,6 +295,7 @@ def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Read
         width = max(len(lower.cells) for lower in sheet.rows[index : index + SAMPLED_ROWS])
         row = replace(row, cells=row.cells + ("",) * (width - len(row.cells)))
     units = {column.key: column.units for column in columns}
+    # A row with a single filled cell is the table's title, and its cells can't be picked by number.
     is_title = sum(cell != "" for cell in row.cells) < min(2, sum(c.required for c in columns))
     for key, name in options.columns.items():
         if isinstance(name, int):
@@ -304,7 +321,8 @@ def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Read
 
 
 def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Reading) -> FileError:
-    """The error for a header without some required columns, or one that an option names."""
+    """Builds the error for a header that lacks a required column, or one that the options map.
+    Where possible, it asks the user what the unrecognised columns mean."""
     line, names = header.sheet.rows[header.index].line or 1, header.names
     lacking = _lacking(header, columns, options)
     shown = f"the header is taken to be: {', '.join(names)[:200]}"
@@ -312,41 +330,41 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         name = str(options.columns[lacking[0]])
         text = f'no column "{name}"{typing_hint(name, names)}; {shown}'
         return FileError(text, line, remedy=Remedy.OPTION)
-    # A column that was matched only by a doubtful name is asked about again.
-    read = {n: key for n, (key, _) in header.places.items()}
-    for n, key in list(read.items()):
+    # The missing column may have been mistaken for another. So uncertain matches are withdrawn, and
+    # the user is asked about those columns too.
+    recognised = {n: key for n, (key, _) in header.places.items()}
+    for n, key in list(recognised.items()):
         column = next((column for column in columns if column.key == key), None)
         name = words(names[n]).removesuffix(header.places[n][1]).strip()
-        is_open = column and (name in column.doubtful or column.replaces in lacking)
-        is_open = is_open or (key == "unit" and "amount" in lacking)
-        if is_open and key not in options.columns:
-            del read[n]
+        is_uncertain = column and (name in column.doubtful or column.replaces in lacking)
+        is_uncertain = is_uncertain or (key == "unit" and "amount" in lacking)
+        if is_uncertain and key not in options.columns:
+            del recognised[n]
     sampled = {
         n: cells for n in range(len(names)) if (cells := cells_below(header.sheet, header.index, n))
     }
     samples = {
         names[n]: cells
         for n, cells in sampled.items()
-        if n not in read and not options.ignores(names[n]) and names[n] not in options.where
+        if n not in recognised and not options.ignores(names[n]) and names[n] not in options.where
     }
-    lacking = _lacking(
-        Header(header.sheet, header.index, {n: header.places[n] for n in read}), columns, options
-    )
+    certain = {n: header.places[n] for n in recognised}
+    lacking = _lacking(Header(header.sheet, header.index, certain), columns, options)
     text = f"no column for {', '.join(lacking)}"
     if len(samples) < len({*lacking} - DEFAULTS.keys()):
         text += f"; {shown}; add what is missing, or use another file"
         return FileError(text, line, remedy=Remedy.STATED)
-    text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in read.items())
+    text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in recognised.items())
     text += "; say what these columns mean" if samples else ""
     fields = [column for column in columns if column.key not in options.columns]
-    fields = possible_fields(fields, samples, read.values(), options)
+    fields = possible_fields(fields, samples, recognised.values(), options)
     wanted = [column for column in columns if column.key in lacking]
     question = meanings_needed(text, samples, fields, wanted, line, options.codes)
     unmet = [
         field.key
         for field in fields
         if field.key in lacking
-        or (samples and not field.required and field.key not in read.values())
+        or (samples and not field.required and field.key not in recognised.values())
     ]
     add_follow_ups(question, {names[n]: cells for n, cells in sampled.items()}, unmet, options)
     return question

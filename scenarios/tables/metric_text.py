@@ -11,8 +11,9 @@ from scenarios.values.units import UNITS, UnitError, parse_percentage, show_dura
 
 
 def figure_named(text: str) -> str:
-    """The name of the figure that ``text`` names or labels. Raises ``ValueError``."""
-    # The screens of QBFT and Raft have their own terms for a view change.
+    """Returns the key in ``METRICS`` for a figure's name or display label. Raises
+    ``ValueError``."""
+    # Under QBFT and Raft, the output calls a view change a round change or a leader change.
     words = re.sub("^(round|leader) change", "view change", " ".join(text.lower().split()))
     if words in LOAD_PERCENTILES:
         return LOAD_PERCENTILES[words]
@@ -37,8 +38,9 @@ def unknown_figure(text: str) -> str:
 
 
 def comparable(name: str, value: int | str) -> int | None:
-    """Convert an expected value to the metric's integer unit; None if its format is wrong.
-    An amount also names its currency, so ``parse_amount`` reads it instead."""
+    """Converts a limit on the figure ``name`` to the integer in which that figure is measured, such
+    as "3s" to microseconds. Returns None if it is malformed. Amounts of money aren't handled
+    here."""
     unit = METRICS[name].unit
     assert unit != "money"
     if unit in ("count", "share") and isinstance(value, int):

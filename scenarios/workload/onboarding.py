@@ -1,7 +1,8 @@
 """``onboarding``: takes exchanges from a no-objection certificate to a licence and first clients.
 
-The stages follow Pakistan's licensing of virtual-asset service providers (the role ``vasp``). A
-no-objection certificate (NOC) is the regulator's preliminary approval.
+This workload plans the transactions of Pakistan's licensing of crypto exchanges (virtual-asset
+service providers, the role ``vasp``). A no-objection certificate (NOC) is the regulator's
+preliminary approval.
 """
 
 from __future__ import annotations
@@ -66,7 +67,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             at_us += self.step
 
     def register_changes(self, context: Context) -> Iterator[PlannedChange]:
-        """Yield the planned changes of licences, parties and accounts; none if this is invalid."""
+        """Yield the changes that this workload will make to licences, parties and accounts."""
+        # This runs before validation. ``whole`` is false if the loader couldn't read some field.
         if not whole(self) or any(self.problems(context)):
             return
         for step in self.submissions(context):

@@ -1,8 +1,9 @@
 """``script``: named parties send given transactions at given times.
 
 Besides planning its steps, a ``Script`` tells other workloads what it will do, such as which series
-it defines. Many of those methods run before validation. They therefore use ``entries`` and
-``whole``, which skip the values that the loader could not read.
+(securities) it defines. Many of those methods run before validation, when a value that the loader
+could not read is still a placeholder. They guard against that with two helpers: ``whole(value)`` is
+true if a value has no such placeholder, and ``entries`` yields the readable items of an array.
 """
 
 from __future__ import annotations
@@ -100,12 +101,12 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
     def transactions(self, context: Context) -> Iterator[tuple[Step, Body]]:
         """Each step with its transaction, in the order of ``steps``; requires a valid workload."""
 
-        def never(path: str, message: str) -> None:
+        def fail(path: str, message: str) -> None:
             raise AssertionError(f"{path}: {message}")
 
         for step in self.steps:
             completed = _with_country(_with_recovered_key(step, context), context)
-            body = _body_of(completed, context.keys, never)
+            body = _body_of(completed, context.keys, fail)
             assert body is not None
             yield step, body
 
@@ -155,11 +156,11 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         return self.changes(context.keys)
 
     def changes(self, keys: Keys) -> Iterator[PlannedChange]:
-        """Yield the steps that are meant to change parties, accounts, licences or validators."""
+        """Yield the steps that change parties, accounts, licences or validators if they succeed."""
         return self._changes_of(keys, *REGISTERED_TYPES)
 
     def reports(self, keys: Keys) -> Iterator[PlannedChange]:
-        """Yield the steps in which a vault is meant to report its stock."""
+        """Yield the steps in which a vault reports its stock, unless they expect a refusal."""
         return self._changes_of(keys, "VAULT_REPORT")
 
     def _changes_of(self, keys: Keys, *types: str) -> Iterator[PlannedChange]:
@@ -169,7 +170,8 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield PlannedChange(step.at, step.from_, body, f"a scripted {step.tx}")
 
     def planned(self, keys: Keys, *, are_ordered: bool) -> Iterator[PlannedChange]:
-        """Yield the steps with ``wait = false`` or, if ``are_ordered``, all the others.
+        """Yield the steps that take part in the ordering of steps if ``are_ordered``, and otherwise
+        those that opt out of it with ``wait = false``.
 
         Steps that expect a refusal are included. May be called before validation.
         """
@@ -223,8 +225,8 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield step
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        # Parties come from the genesis, from other workloads, or from a scripted registration. Only
-        # the last kind, the newcomers, are checked for their time and key.
+        # Parties come from the genesis, from other workloads, or from a scripted registration. The
+        # last kind are ``newcomers``: they can sign only once registered, and with a known key.
         parties = dict.fromkeys(party.id for party in context.genesis.parties)
         newcomers: dict[str, list[Step]] = {}
         for script in context.workloads:
@@ -277,10 +279,10 @@ def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioErro
 
 
 def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
-    """Whether a step is a KEY_RECOVER that states no key, and so gets a newly derived one.
+    """Whether the simulator must derive a new key for a step: a KEY_RECOVER that states no key.
 
-    It is False if an earlier step has replaced the party's key: the step then restores the
-    original.
+    The exception is a party whose key an earlier step has replaced. Its KEY_RECOVER restores the
+    original key instead.
     """
     if step.tx != "KEY_RECOVER" or "public_key" in step.body or step.expect_code not in (None, OK):
         return False
@@ -312,8 +314,9 @@ def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:
 
 
 def step_of(submission: Submission, keys: Keys | None = None) -> Step:
-    """Convert a planned submission to a script step. With ``keys``, the step omits the public keys
-    that are its defaults, so that it stays valid under another seed."""
+    """Convert a planned submission to a script step. With ``keys``, the step omits each public key
+    that the loader would fill in anyway. Keys depend on the seed, so the step then stays valid
+    under another seed."""
     transaction = decode(submission.operation)
     code = None if transaction else E_SCHEMA
     transaction = transaction or out_of_range(submission.operation)
@@ -322,9 +325,10 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
     if keys is not None:
         # The default key of a KEY_RECOVER depends on the other steps, so its key always stays.
         owner = body.get("id") if converted.tx == "PARTY_REGISTER" else None
-        usual = [("new_public_key", keys.successor(converted.from_).public_key.hex())]
-        usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
-        body = dict(item for item in body.items() if item not in usual)
+        default_keys = [("new_public_key", keys.successor(converted.from_).public_key.hex())]
+        if owner:
+            default_keys.append(("public_key", keys.party(owner).public_key.hex()))
+        body = dict(item for item in body.items() if item not in default_keys)
     assert submission.verb is None, "a script would send the step even if its verb had failed"
     wait = next((key for key, rule in ORDERINGS.items() if rule == submission.ordering), None)
     via = submission.via or None

@@ -26,6 +26,7 @@ from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
     Dates,
     cut,
+    describe,
     entry_link,
     entry_table,
     facts,
@@ -33,7 +34,6 @@ from chainsim.chain.browse.wording import (
     money,
     party,
     restricted,
-    told,
     unit,
     when,
 )
@@ -180,7 +180,7 @@ def _transactions(value: values.Transactions, limit: int | None) -> Screen:
     for entry in shown:
         waits = [seconds(us) if us else "-" for us in (entry.wait_us, entry.queued_us)]
         block = link(entry.height, "block") if entry.height else "-"
-        rows.append((entry_link(entry), block, *waits, entry.outcome, told(entry)))
+        rows.append((entry_link(entry), block, *waits, entry.outcome, describe(entry)))
     section = Section("", rows, ("id", ">block", ">waited", ">queued", "outcome", "what"), omitted)
     return Screen(f"{title} that waited longest; open one to see why", [section])
 

@@ -19,12 +19,14 @@ T = TypeVar("T")
 
 
 def link(name: object, kind: str = "") -> Link:
-    """A link to a name. A ``kind`` such as "block" says which meaning of the name is wanted."""
+    """A link that opens the screen for ``name``. If the name is ambiguous, ``kind`` picks the
+    screen, as in "block 12"."""
     return Link(str(name), f"{kind} {name}".lstrip())
 
 
 def entry_link(entry: ShownEntry) -> Link:
-    """A link to a transaction by its place or its hash, which no other one shares."""
+    """A link to a transaction. Ids can repeat, so it points to "height.position", or to the hash of
+    a transaction that is in no block."""
     if entry.height is None:
         return Link(entry.id, entry.hash or entry.id)
     return Link(entry.id, f"{entry.height}.{entry.position}")
@@ -87,8 +89,9 @@ def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
     return shown, len(items) - len(shown)
 
 
-def told(entry: ShownEntry) -> str:
-    """Describes a transaction, with the reason for a refusal, or what a bid or an order got."""
+def describe(entry: ShownEntry) -> str:
+    """Describes a transaction. Adds the reason if it was refused or lapsed, and the allotment if it
+    is a bid or an order."""
     has_reason = entry.outcome in ("refused", "lapsed")
     if entry.reason and step_of(entry.type).kind in ("bid", "order"):
         has_reason |= entry.outcome in ("settled", "waiting")
@@ -101,5 +104,5 @@ def entry_table(title: str, entries: Sequence[ShownEntry], limit: int | None) ->
     rows = []
     for entry in shown:
         block = link(entry.height, "block") if entry.height else "-"
-        rows.append((entry_link(entry), block, entry.outcome, told(entry)))
+        rows.append((entry_link(entry), block, entry.outcome, describe(entry)))
     return Section(title, rows, ("id", ">block", "outcome", "what"), omitted)

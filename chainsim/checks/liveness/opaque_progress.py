@@ -1,8 +1,8 @@
 """The liveness check for *opaque* protocols, whose messages the checks can't read, such as Raft.
 
 A *stable* quorum (honest, at full speed and well connected; see ``stability.py``) must serve its
-clients within a bound. Requests that stay open under other conditions are not judged, unless no
-protocol could serve them. The verdict names the lagging validators that it excuses.
+clients within a time bound. Without such a quorum, open requests normally don't fail the check.
+Validators that lag behind must catch up too; if one is excused from that, the verdict says why.
 
 Progress is required only while no fault impairs the client's links. From the last change to any
 process, link or clock, each client's oldest request must be final within
@@ -57,8 +57,9 @@ class OpaqueLiveness(Liveness):
         self._shortest_us = context.protocol.progress_us or derived_us
         self._backlog = 0
         """The largest number of requests that were open at once."""
-        self._floods_since: int | None = None
-        """The number of final requests when the run last reached the cap on messages."""
+        self._finals_at_cap: int | None = None
+        """How many requests were final when the run last reached its cap on the number of messages.
+        While that count stays the same, the protocol is flooding the network without progress."""
         self._unjudged = ""
         """Why no bound applies to the requests that are open at the end; empty if one does."""
         self._excused: Final[dict[NodeId, tuple[int, str]]] = {}
@@ -74,16 +75,18 @@ class OpaqueLiveness(Liveness):
         self._backlog = max(self._backlog, sum(map(len, self.cluster.requests.sent.values())))
 
     def _bound_us(self, quorum: Quorum, step_us: int, since_us: int) -> int:
-        """The time in which a stable quorum must end a wait that began at ``since_us``."""
+        """Returns the bound of the module's formula, for a wait that began at ``since_us``."""
         context, bounds = self.context, self.cluster.bounds
         imposed = bounds.imposed(max(since_us, quorum.since_us))
         bound_us = context.protocol.progress_us
-        # A declared bound is a claim about the scenario's network, not about one that faults slow.
+        # A declared P holds for the network as the scenario configures it. If faults have made the
+        # network slower, or no P is declared, allow at least the default number of time-outs.
         if not bound_us or self._stability.latency_us > context.delay_us:
             timeout_us = max(bounds.timeout_us, STEPS * imposed.step_us)
             bound_us = max(bound_us, TIMEOUTS_PER_VOTER * context.committee.quorum * timeout_us)
         if not context.protocol.progress_us:
-            # Timers may have doubled during the outage, and may again for each failed leader.
+            # Add the time without a stable quorum, because time-outs may have backed off that far.
+            # A BFT protocol may double them once more, and again for each leader that fails.
             doublings = 1 + quorum.failed_leaders if context.committee.max_byzantine else 0
             bound_us += max(0, quorum.since_us - since_us) << doublings
         bound_us += context.clock_error_us + context.link_recovery_us
@@ -93,20 +96,23 @@ class OpaqueLiveness(Liveness):
     def _step_us(self, nodes: Collection[NodeId], since_us: int) -> int:
         """The longest time that one message step among ``nodes`` took since ``since_us``.
 
-        Endless retransmissions must not extend the bound. So queueing counts only for work queued
-        soon after ``since_us`` or the last served request, and not at the message limit.
+        This includes time spent in queues. But a protocol that retransmits endlessly fills the
+        queues itself, and must not gain time by that. So only work that was queued soon after
+        ``since_us``, or after the last served request, counts. During a flood, no queueing counts.
         """
         bounds = self.cluster.bounds
-        if self._floods_since == self.cluster.requests.finals:
+        if self._finals_at_cap == self.cluster.requests.finals:
             return bounds.imposed(since_us).step_us
-        by_us = max(since_us, self.cluster.requests.ordered_us)
-        by_us += bounds.timeout_us + bounds.repair_us
-        step_us = bounds.conditions(nodes, since_us, by_us).step_us
-        return step_us + bounds.request_queue_us(nodes, since_us, by_us)
+        queued_by_us = max(since_us, self.cluster.requests.ordered_us)
+        queued_by_us += bounds.timeout_us + bounds.repair_us
+        step_us = bounds.conditions(nodes, since_us, queued_by_us).step_us
+        return step_us + bounds.request_queue_us(nodes, since_us, queued_by_us)
 
     def _deadline_before(
         self, now_us: int, node: NodeId, number: int, since_us: int
     ) -> Deadline | None:
+        """Returns the deadline that ``node`` has missed by ``now_us``, if any. A client waits for
+        its request ``number``; a validator waits for the block after height ``number``."""
         quorum = self._stability.quorum()
         is_client = node in self.context.clients
         if self._stability.obstacle(quorum, node):
@@ -117,7 +123,8 @@ class OpaqueLiveness(Liveness):
             return None
         start_us = max(since_us, quorum.since_us)
         step_us = self._step_us(quorum.members | {node}, start_us)
-        # Serving other requests extends the deadline, but by no more than the backlog can take.
+        # The request may be queued behind others, so time spent on serving those extends the
+        # deadline, up to the time that the largest backlog needs.
         served_us = max(0, self.cluster.requests.ordered_us - start_us)
         due_us = start_us + self._bound_us(quorum, step_us, since_us)
         due_us += min(served_us, self._backlog_us(step_us)) + self.cluster.detour_us(node)
@@ -127,7 +134,7 @@ class OpaqueLiveness(Liveness):
         return Deadline(start_us, due_us)
 
     def on_message_cap(self, until_us: int) -> bool:
-        self._floods_since = self.cluster.requests.finals
+        self._finals_at_cap = self.cluster.requests.finals
         return super().on_message_cap(until_us)
 
     def _backlog_us(self, step_us: int) -> int:
@@ -140,15 +147,16 @@ class OpaqueLiveness(Liveness):
         cluster = self.cluster
         if not self.context.honest.issuperset(cluster.connectivity.committee.ids):
             return "a Byzantine validator may withhold decisions"
-        # A new leader may leave earlier decisions unannounced until it has made one of its own.
-        # A decision of the last leader may still have been under way when the period began.
+        # A new leader, as in Raft, may announce earlier decisions only together with its own first
+        # one. So laggards must catch up only after a block was decided under stable conditions. A
+        # block within the first time-out doesn't count: it may stem from the previous leader.
         settled_us = quorum.since_us + cluster.bounds.timeout_us
         if cluster.block_us[cluster.top] <= settled_us:
             return "no block was decided once the cluster was stable"
         return ""
 
     def is_decided(self, now_us: int) -> bool:
-        self._next_due_us = 0
+        self._next_due_us = 0  # forces the base class to check all deadlines again
         return super().is_decided(now_us)
 
     def _is_stuck(self, now_us: int) -> bool:
@@ -179,11 +187,11 @@ class OpaqueLiveness(Liveness):
                 self._excused[node] = self.cluster.top - height, reason
 
     def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
-        """Return no validators: an opaque protocol needs a leader only while a request waits."""
+        """Overrides the test for unfinished view changes: without requests, no leader is needed."""
         return []
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
-        """Report nothing: ``_deadline_before`` judges laggards, and ``at_end`` excuses the rest."""
+        """Does nothing, because ``_deadline_before`` and ``at_end`` deal with all laggards."""
 
     def _report_open_requests(self, end: RunEnd) -> None:
         """Report requests that are open at the end, or note the fault that excuses them."""
@@ -205,6 +213,7 @@ class OpaqueLiveness(Liveness):
         return f"catching up is not judged for {names(sorted(self._excused))} ({lag}): {reason}"
 
     def held(self) -> str:
+        """The detail line that is shown if the check passed."""
         return "; ".join(filter(None, (super().held(), self._unjudged_lag())))
 
     def result(self) -> CheckResult:
@@ -212,6 +221,7 @@ class OpaqueLiveness(Liveness):
         return replace(result, notes=(*result.notes, lag)) if result.ok and lag else result
 
     def empty(self) -> str:
+        """The reason why the check had nothing to judge, or ""."""
         if self._unjudged:
             return f"requests are open, but no bound applies: {self._unjudged}"
         return super().empty()

@@ -3,9 +3,10 @@
 Each ``may_…`` or ``…_fault`` function judges a step or a message against ``Facts``, the known state
 of the run. It returns the reason why that is forbidden, or "" if it is allowed.
 
-Q is the size of a quorum, and an ``era`` describes one epoch's validator set. A validator's
-``place`` is (epoch, view, whether the view is active). It is None after a restart, and then every
-epoch is tried.
+Q is the size of a quorum, and an ``era`` describes one epoch's validator set. ``facts.real`` says
+whether a node can have signed a statement. A validator's ``place`` is the tuple (epoch, view,
+whether the view is active). It is None after a restart, and then every epoch is tried.
+``node.wanted`` holds the view that each peer has asked for, by epoch.
 """
 
 from __future__ import annotations
@@ -134,9 +135,9 @@ def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> 
 def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, frozenset[bytes]]:
     """Rule 14: map each sequence number to the digests that a NEW-VIEW may re-propose for it: those
     of the certificates with the highest view, or else the null digest."""
-    voters = tuple(view_changes)
-    low = max(message.stable for message in voters)
-    entries = [e for message in voters for e in message.prepared if e.sequence > low]
+    messages = tuple(view_changes)
+    low = max(message.stable for message in messages)
+    entries = [e for message in messages for e in message.prepared if e.sequence > low]
     high = max((entry.sequence for entry in entries), default=low)
     order = {}
     for sequence in range(low + 1, high + 1):
@@ -191,13 +192,14 @@ class ViewEntry(NamedTuple):
     epoch: int
     view: int
     order: dict[int, frozenset[bytes]] | None
-    """Digests by sequence; None for the primary, whose NEW-VIEW is validated when it is sent."""
+    """Sequence number -> the allowed digests. None if the validator is the view's primary, whose
+    NEW-VIEW is validated when it is sent."""
 
 
 def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
     """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
 
-    Returns the violation or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
+    Returns the why or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
     """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming
@@ -207,7 +209,7 @@ def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewE
     why = f"rule 15: entered view {view} without a NEW-VIEW for it"
     for era in facts.eras if place is None else facts.eras[place[0] : place[0] + 1]:
         here = (era.epoch, view)
-        if here < node.left:
+        if here < node.left:  # the (epoch, view) of its latest VIEW-CHANGE
             why = f"rule 15: entered view {view} after its VIEW-CHANGE for {node.left[1]}"
         elif era.primary(view) == node.name:
             wanted = node.wanted.get(era.epoch, {})

@@ -9,7 +9,9 @@ its last block is too old to trust.
 
 # A *light observer* neither votes nor executes blocks. In each *round*, it fetches proofs of a
 # checkpoint's headers, and of the balances and receipts of the accounts that it watches. *Postings*
-# are the balance changes in a receipt.
+# are the balance changes in a receipt. The observer traces each verified proof as a ``Proven``
+# record, whose ``what`` is "blocks", "receipt" or "balance". ``context.watchers`` are the
+# observers.
 
 from __future__ import annotations
 
@@ -33,10 +35,13 @@ class _Round:
     def __init__(self, record: Proven, before: _Round | None) -> None:
         self.record = record
         self.receipts: Counter[tuple[str, Digest]] = Counter()
+        """(account, receipt's digest) -> how often the observer reported it."""
         self.balances: set[tuple[str, str]] = set()
-        is_gapless = before and before.record.sequence == record.sequence - record.amounts[0]
+        """The (account, asset) of each proven balance."""
         # ``amounts[0]`` of a proof of blocks is the number of headers verified in the round.
+        is_gapless = before and before.record.sequence == record.sequence - record.amounts[0]
         self.balances_before = before.balances if before and is_gapless else set()
+        """The balances proven in the previous round, if this one continues directly from it."""
 
 
 class LightObservers(Check):
@@ -108,7 +113,7 @@ class LightObservers(Check):
             round_.balances.add((record.account, record.asset))
 
     def _end_round(self, node: NodeId) -> _Round | None:
-        """Check that an observer's last batch of reported receipts is complete, and return it."""
+        """End an observer's current round, check that it reported all receipts, and return it."""
         round_, settings = self._rounds.pop(node, None), self.context.watching.get(node)
         if round_ is not None and settings is not None and self.context.lossless:
             for name in dict.fromkeys(settings.names):
@@ -117,7 +122,8 @@ class LightObservers(Check):
         return round_
 
     def _gap(self, round_: _Round, name: str, copies: int) -> str:
-        """Describe a receipt of account ``name`` that an observer missed or repeated; else ""."""
+        """Describe a receipt of the account ``name`` that an observer missed or repeated; else "".
+        ``copies`` is how often the observer's settings list that account."""
         last, missing = round_.record.sequence, list[Receipt]()
         for height in range(last - round_.record.amounts[0] + 1, last + 1):
             for receipt in all_receipts(self._blocks[height]) if height in self._blocks else ():
@@ -126,8 +132,9 @@ class LightObservers(Check):
                     return f"reported receipt {short(receipt.digest)} of {name} {count} times"
                 if not count and name in _concerned(receipt):
                     missing.append(receipt)
-        # A Byzantine validator can hide receipts unnoticed, unless they change a balance that the
-        # observer has proven both before and after the round.
+        # A Byzantine validator can hide receipts unnoticed. So a missing receipt is a violation
+        # only if all validators are honest, or if the observer could have noticed: it has proofs of
+        # a balance before and after the round, and the missing receipts change that balance.
         provable = round_.balances & round_.balances_before
         moved: Counter[tuple[str, str]] = Counter()
         for posting in (posting for receipt in missing for posting in receipt.postings):
@@ -166,6 +173,7 @@ class LightObservers(Check):
                 self._moves.setdefault(key, []).append((block.header.height, posting.delta))
 
     def _problem(self, record: Proven) -> Words:
+        """Describe how a proof that the observer accepted contradicts the honest chain; else ""."""
         if record.what == "blocks":
             return self._block_problem(record)
         if record.what == "receipt":
@@ -223,4 +231,5 @@ class LightObservers(Check):
 
 
 def _concerned(receipt: Receipt) -> list[str]:
+    """The names that a receipt concerns: its sender, and each account whose balance it changes."""
     return [receipt.client, *(posting.account for posting in receipt.postings)]

@@ -47,13 +47,17 @@ class OneSigned(Check):
         self.names = tuple(kind.TYPE for kind in promises)
         self._signed: dict[_Key, Digest] = {}
         self._forgotten = 0
+        """The number of entries dropped from ``_signed``, which the final count still includes."""
         self._pruned: Sequence = 0
+        """The height up to which entries were dropped to save memory."""
         self._recovery: Final = profile_of(context).recovery(self)
+        """The protocol's rules for what a validator must restore, and may sign, after a restart."""
         self._forgetful: Final = ForgottenVotes(self)
+        """Finds heights at which more than f validators lost their votes, for a note."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
-        if self.context.lossless:
+        if self.context.lossless:  # the trace is complete, unlike that of real processes
             self._recovery.listen(recorder)
         self._forgetful.listen(recorder)
 
@@ -100,7 +104,9 @@ class OneSigned(Check):
         self._forgotten += before - len(self._signed)
 
     def empty(self) -> str:
+        """The reason why the check had nothing to judge, or ""."""
         return "" if self._forgotten or self._signed else "nothing was signed"
 
     def held(self) -> str:
+        """The detail line that is shown if the check passed."""
         return f"one digest under each of {self._forgotten + len(self._signed):,} signed keys"

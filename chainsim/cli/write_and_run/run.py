@@ -205,18 +205,21 @@ def command(
         if {"help", "list"}.intersection(faults):
             by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
             return 0
-        # Several protocols or sizes are compared, as with --vary.
+        # A list of protocols or of network sizes is shorthand for --vary.
         if protocol and "," in protocol:
             vary = (f"consensus.protocol={protocol}", *vary)
         elif protocol:
             overrides = (f"consensus.protocol={protocol}", *overrides)
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
-        # An open-ended scenario, such as the sandbox, is lengthened while a user watches it.
+        # Some scenarios, such as the sandbox, get a longer duration in the dashboard, so that the
+        # user has time to try things.
         if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
             stated, overrides = overrides, by_hand.for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
-        elif request.real and sources == (SANDBOX,):  # real processes can't skip its idle end
+        elif request.real and sources == (SANDBOX,):
+            # A simulation skips the idle time at the sandbox's end; real processes would sit it
+            # out.
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
         request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
@@ -254,9 +257,10 @@ def _is_bare() -> bool:
 def _check_varied(request: Request, *, several: bool) -> None:
     """Raises ``Refused`` for options that don't go with ``--vary``."""
     if several:
-        hint = ". To save --csv or --json in a file, redirect the output with > FILE"
         problem = f"--vary takes only one scenario, but got {' and '.join(request.sources)}"
-        raise Refused(problem + hint * (request.as_csv or request.as_json))
+        if request.as_csv or request.as_json:
+            problem += ". To save --csv or --json in a file, redirect the output with > FILE"
+        raise Refused(problem)
     if request.live or request.spec or request.real:
         raise Refused(
             "--vary can't be combined with --live, --spec or --real, and nor can "
@@ -288,7 +292,7 @@ def _load(request: Request, source: str) -> Scenario:
     loaded = load(
         source, request.overrides, request.seed, to_run=not request.real, is_watched=is_watched
     )
-    _further_checks(request, loaded)  # refuses --spec for a protocol without a specification
+    _spec_checks(request, loaded)  # refuses --spec for a protocol without a specification
     if not request.real:
         return loaded
     from chainsim.cli.write_and_run import real_run
@@ -302,7 +306,7 @@ def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
     from chainsim.api.loading import keep_inputs
 
     try:
-        summary = _recorded(request, source, loaded)
+        summary = _run_and_record(request, source, loaded)
     except SystemExit:  # from SIGTERM or SIGHUP
         output.note("The run was stopped, and nothing of it was kept.")
         raise
@@ -315,7 +319,8 @@ def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
     return summary
 
 
-def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
+def _spec_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
+    """Returns the names of the optional checks that ``--spec`` turns on."""
     if not request.spec:
         return ()
     from chainsim.api.sweep_plan import specified
@@ -323,7 +328,7 @@ def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
     return specified(loaded)
 
 
-def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
+def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSummary:
     """Makes the run as real processes, in the dashboard, or with a progress bar."""
     from chainsim.cli.common.progress import estimating, watching
     from chainsim.cli.write_and_run import load_options
@@ -332,6 +337,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)
+    # For a load test that will take long, ``announce`` tells the user so, and returns True.
     is_long = request.tests_load and load_options.announce([loaded])
     if request.real:
         from chainsim.cli.write_and_run import real_run
@@ -343,7 +349,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
         return run_recorded(loaded, out, level, player=player)
     if loaded.schedule is not None:  # a fixed list of events for the protocol alone
         return run_recorded(loaded, out, level)
-    further = _further_checks(request, loaded)
+    checks = _spec_checks(request, loaded)
     cores = None
     # ``expect.beside`` asks for a second run without faults, which may use another core.
     if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
@@ -360,6 +366,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
         return run_paired(simulation, progress, cores=cores)
 
     def on_repetition(progress: Progress) -> None:
+        """Shows progress if the run is simulated a second time, to analyse a load test."""
         nonlocal is_long
         if is_long:
             is_long = False  # say it once
@@ -369,6 +376,6 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     # The idle time after a load takes no real time, so the bar leaves it out.
     busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
     with watching(loaded, busy_us) as watch:
-        summary, played = record(loaded, out, level, on_repetition, further=further, run=run)
+        summary, played = record(loaded, out, level, on_repetition, further=checks, run=run)
     played.simulation.discard()
     return summary

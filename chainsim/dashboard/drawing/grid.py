@@ -7,8 +7,9 @@ From top to bottom, it has:
 - *bands* of boxes: history and tokens, the *waterfall* (a bar for each validator's progress with
   one block), and the latest blocks and deals.
 
-Places depend only on the terminal's size and the initial number of validators. On a screen below 80
-by 24, the boxes are dropped first, and then the charts.
+The layout depends only on the terminal's size and the initial number of validators. On a screen
+below 80 by 24, the boxes are dropped first, and then the charts. The waterfall's panel has the key
+"votes".
 """
 
 from __future__ import annotations
@@ -31,10 +32,10 @@ LARGE: Final = (160, 48)
 TILE_SHARES: Final = (18, 21, 23, 18)
 """The widths of the tiles at 80 columns, which fit their longest figures."""
 BOX_ROWS: Final = 6
-"""The least height of the history and the tokens, with their titles."""
+"""The minimum height of the history box and the tokens box, including their titles."""
 MAX_WATERFALL_ROWS: Final = 10
 CHART_ROWS: Final = range(5, 11)
-"""The heights of both charts together on a screen with rows to spare."""
+"""The range for the combined height of the two charts, on a screen with rows to spare."""
 
 
 class Band(NamedTuple):
@@ -68,6 +69,7 @@ def grid_of(width: int, height: int, nodes: int) -> Grid:
     # Nine rows are fixed: top line, tiles, cause, the validators' title, the axis and the keys.
     # On a wide screen, the tiles take one more.
     free = height - 9 - is_wide
+    # A short screen has no boxes, a standard one a single band of them, and a wide one two bands.
     box_rows = 0 if height < STANDARD[1] else 2 * BOX_ROWS + 2 if is_wide else BOX_ROWS
     waterfall = 0
     if width >= LARGE[0] and height >= LARGE[1]:
@@ -122,8 +124,9 @@ def _bands(inner: int, rows: int, waterfall: int, *, is_wide: bool) -> list[Band
 def opening_view(
     scene: Scene, grid: Grid, height: int, draw: Callable[[str, int, int], list[Row]]
 ) -> list[Row]:
-    """Draws the view below the cause in ``height`` rows. If messages leave fewer than the grid has,
-    the last panels are shorter. ``draw`` gives the rows of a panel for a width and a height."""
+    """Draws everything below the line on the cause, in ``height`` rows. Messages on the screen may
+    leave fewer rows than the grid assumes; the last panels then get shorter.
+    ``draw(name, width, height)`` returns the rows of a panel."""
     inner = grid.columns.labels + grid.columns.lane + 1
     axis = time_axis(scene, grid.columns.lane)
     title, *lanes, ticks = validators(scene, axis, grid.columns, grid.lane_rows)

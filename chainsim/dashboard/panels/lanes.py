@@ -3,6 +3,9 @@
 A *lane* is a timeline with one cell for each interval, such as ``━━■■━━xx down xx━━``. Each cell
 shows a ``Mark``, the validator's state at that time. A run of cells with the same *trouble* (being
 down, cut off, Byzantine and so on) is a *band*, which has the trouble's name in its middle.
+
+A ``Scene`` holds the data of one frame. A *side* is one part of a partitioned network, and a
+*branch* one chain of a fork.
 """
 
 from __future__ import annotations
@@ -43,8 +46,8 @@ LEGEND: Final = (
     (*OUTSIDE, "no member"),
     (*FOLD, "idle hours"),
 )
-"""The glyph, the style and the meaning of everything that a lane can show. The title has the first
-three, and a band names itself."""
+"""The glyph, the style and the meaning of everything that a lane can show. The panel's title
+explains only the first three, because troubles are labelled inside the lane."""
 LOOKS: Final[dict[LaneState, Span]] = {
     **dict.fromkeys((LaneState.IDLE, LaneState.EXECUTES, LaneState.VOTES), VOTES),
     **dict.fromkeys((LaneState.OBSERVES, LaneState.REMOVED), OUTSIDE),
@@ -58,11 +61,11 @@ LOOKS: Final[dict[LaneState, Span]] = {
 }
 """The glyph and the style of a cell in each state."""
 SIDE_HUES: Final = ("apart", "other")
-"""Neighbouring sides and branches differ in colour as well as by their names."""
+"""Two colours that alternate, so that neighbouring sides or branches look different."""
 
 
 class Columns(NamedTuple):
-    """The widths of the parts of a validator's row, which the charts share."""
+    """The widths of the parts of a validator's row. The charts use them too, to line up with it."""
 
     name: int
     """The width of the name, including the symbols before it."""
@@ -98,11 +101,12 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
     statuses = {node.id: _beside_lane(scene, node, columns.state - 1) for node in nodes}
     selected = scene.info.ids[scene.selected]
 
-    # If not all fit: first the selected one, then the leader, then the worst troubles.
+    # If not all validators fit, the selected one comes first, then the leader, then those with the
+    # worst troubles.
     def rank(node: NodeId) -> tuple[bool, bool, int, bool]:
         trouble = scene.troubles.get(node)
-        gravity = trouble.mark.state if trouble else 0
-        return node != selected, node != scene.leader, -gravity, node not in scene.committee
+        severity = trouble.mark.state if trouble else 0
+        return node != selected, node != scene.leader, -severity, node not in scene.committee
 
     shown = sorted(statuses, key=rank)[:height]
     rows = []
@@ -139,11 +143,11 @@ def _title(scene: Scene, columns: Columns) -> Row:
 
 
 def _rest(statuses: Sequence[Status], width: int) -> Row:
-    """Counts the validators without a row by their state."""
+    """Summarises the validators that have no row, as in "5 more: 1 down, 4 vote"."""
     if not statuses:
         return ()
     counts = Counter(statuses).most_common()
-    # A trouble must not be the part that is cut off.
+    # Normal (dim) states go last, so that a text that is too long loses them and not a trouble.
     counts.sort(key=lambda entry: entry[0].style == "dim")
     words = [(n, (status.plural if n > 1 else "") or status.words) for status, n in counts]
     head, parts = f"{len(statuses)} more: ", [f"{n} {state}" for n, state in words]
@@ -154,7 +158,7 @@ def _rest(statuses: Sequence[Status], width: int) -> Row:
 
 
 def _beside_lane(scene: Scene, node: NodeProbe, width: int) -> Status:
-    """The status for a row with a lane, whose band already names the side of a split."""
+    """Like ``status_of``, but doesn't name the side of a partition, which the lane shows."""
     trouble = scene.troubles.get(node.id)
     if trouble and trouble.mark.state is LaneState.SIDE:
         return Status("without quorum", "bad")
@@ -165,7 +169,8 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
     """A validator's present state: its worst trouble, or else its role."""
     role = "candidate" if node.id in scene.model.candidates else "observer"
     marks = [stretch.mark for stretch in scene.present(node.id)]
-    # The states above OBSERVES are troubles. `names` goes from the longest to the shortest.
+    # The states above OBSERVES are troubles. `marks` has the worst first, and `names` holds
+    # alternative wordings for that one, from the longest to the shortest.
     if marks and marks[0].state > LaneState.OBSERVES:
         hue, names = _hue(marks[0]), names_of_mark(scene, node.id, marks[0])
         attacks = [mark.fault for mark in marks if mark.state is LaneState.CHEATS]
@@ -173,7 +178,7 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
             if marks[0].state is not LaneState.REMOVED:
                 names = f"{role}, {names[-1]}", names[-1]
         elif marks[0].state is LaneState.CHEATS and not marks[0].why:
-            # What it did lies in the past, so the band names that, and the status doesn't.
+            # Once it has attacked, the lane names the attack, and the status says only "Byzantine".
             has_acted = any(
                 deed_of(scene, node.id, index) for index in attacks if index is not None
             )
@@ -199,8 +204,8 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
 
 
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
-    """The words and the style of a validator's state for the waterfall and the table of votes,
-    which show by themselves who leads, votes or wants a new leader."""
+    """Returns the words and the style of a validator's state, for the panels that show votes. Both
+    are empty if it leads, votes or wants a new leader, which those panels show anyway."""
     status = status_of(scene, node, MAX_STATE_CELLS)
     return ("", "") if status in (LEADING, VOTING, CALLING) else (status.words, status.style)
 
@@ -208,7 +213,7 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
 def _hue(mark: Mark) -> str:
     """The colour of a mark. The sides of a split and the branches of a fork alternate."""
     if mark.state in (LaneState.SIDE, LaneState.BRANCH):
-        # The largest side comes first, and leaves the warning colour to the minority.
+        # Side 0 is the largest. The shift by one gives the warning colour to side 1, a minority.
         return SIDE_HUES[(mark.side + (mark.state is LaneState.SIDE)) % len(SIDE_HUES)]
     return LOOKS[mark.state][1]
 
@@ -225,7 +230,7 @@ def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
     for column, mark in enumerate(marks_of(scene, node, axis)):
         if mark.is_trouble or mark.state >= LaneState.BRANCH:
             looks.append(mark)
-        elif axis.is_folded(column):
+        elif axis.is_folded(column):  # the cell stands for skipped idle hours
             looks.append(FOLD)
         elif mark.state is LaneState.VOTES and scene.zoom_us:  # single votes show when zoomed in
             looks.append((VOTES[0], "ok.bold"))
@@ -239,13 +244,15 @@ def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
             continue
         glyph, hue = LOOKS[look.state][0], _hue(look)
         styles = f"{hue}.word", f"{hue}.fill"
-        if look.state in (LaneState.REMOVED, LaneState.ALL_IMPAIRED):  # no validator stands out
+        # These two states are no trouble of this validator in particular, so they are muted.
+        if look.state in (LaneState.REMOVED, LaneState.ALL_IMPAIRED):
             styles = ("dim", "dim") if look.state is LaneState.REMOVED else ("warn.soft",) * 2
         yield from band(glyph, names_of_mark(scene, node, look), length, *styles)
 
 
 def band(glyph: str, names: Names, length: int, name_style: str, fill_style: str) -> Row:
-    """A stretch of ``length`` cells with the longest name that fits, or else only its glyph."""
+    """Draws ``length`` cells of ``glyph``, with the longest of ``names`` that fits in the
+    middle."""
     name = fitting((*names, ""), length)
     if not name:
         return row(span(glyph * length, name_style))

@@ -1,8 +1,13 @@
 """Makes a seed's runs for the search strategy ``protocol``, which tests consensus without a ledger.
 
-A *kernel* runs the nodes and checks their decisions. Two runs without faults first *study* the
-protocol. Then *blind* runs draw faults without regard to their effect, and *directed* runs steer
-towards a fork. The latter use *trials*, which are experiments on copies of a node.
+A *kernel* runs the nodes and checks their decisions. Each seed has a budget of simulated events.
+
+1. Two runs without faults *study* the protocol, and learn its ``ProtocolProfile``.
+2. *Blind* runs draw faults at random, without regard to their effect.
+3. *Directed* runs steer towards a fork. They use *trials*: experiments on copies of a node.
+
+A *move* is a kind of fault that a run may use. For example, ``twins`` runs a Byzantine validator as
+two copies, and ``secret`` lets one node decide unknown to the others.
 """
 
 from __future__ import annotations
@@ -31,8 +36,8 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream, derive
 
 SETUP_EVENTS: Final = 50
-"""The number of events that the start of a run counts as, so that an idle protocol's seed ends
-too."""
+"""The cost, in events, that is charged for starting a run. Without it, a protocol that does nothing
+would never use up the budget."""
 BLIND_PERCENT: Final = 50
 """Share of a seed's events for blind runs. Blind and directed runs find different bugs, so each
 sort gets about half of the CPU time. Counting events instead of time keeps a seed deterministic."""
@@ -40,16 +45,16 @@ BLIND_PERCENT_WITHOUT_TRIALS: Final = 60
 """The blind runs' share if nodes can't be copied, which makes a directed run's events cost more."""
 
 SIZE_EXPONENTS: Final = {"byzantine": 3, "crash": 1}
-"""The odds of n validators fall with this power of n, since the cost of a run grows with n squared.
-The power is lower for crash-tolerant protocols, whose runs are short, and some of whose bugs need
-five nodes."""
+"""A network of n validators is drawn with a weight of 1 / n ** exponent, since the cost of a run
+grows with n squared. The exponent is lower for crash-tolerant protocols: their runs are short, and
+some of their bugs need five nodes."""
 SIZE_WEIGHT: Final = 10**9
 """Scale of the sizes' weights. It is large, so that integer division keeps their ratios."""
 ATTACKER_PERCENT: Final = 80
 """Share of a Byzantine protocol's directed runs with an attacker. Some bugs need none."""
 ATTACKER_TURNS: Final = (0, 0, 1, None, None)
-"""The place of a Byzantine node after the first proposer; None for any place. An attacker can do
-most as the leader, and runs are too short to wait for its turn."""
+"""Choices for when a Byzantine node leads: 0 is first, 1 second, and None leaves it to chance. An
+attacker can do most as the leader, and runs are too short to wait long for its turn."""
 
 Undirected = Literal["no-decision", "no-isolation"]
 """Why a seed makes no directed runs: the protocol decided nothing while it was studied, or the
@@ -72,8 +77,8 @@ class Runs:
         yield from self.study()
         self.undirected = self._why_undirected()
         blind_events = events * self._blind_percent() // 100
-        yield from _until(self.blind, blind_events)
-        yield from _until(self.directed, events - blind_events)
+        yield from _runs_until(self.blind, blind_events)
+        yield from _runs_until(self.directed, events - blind_events)
 
     def _why_undirected(self) -> Undirected | None:
         # A directed run needs a decision, and a way to cut off the node that makes it.
@@ -94,9 +99,9 @@ class Runs:
         """Make the two runs without faults from which the protocol's profile is learnt."""
         stream = self._stream("study")
         scenario = self._scenario(min(self._model.sizes, default=0), "study")
-        yield _finished(Kernel(scenario, ()), self._profile.learn_gossip)
+        yield _run_kernel(Kernel(scenario, ()), self._profile.learn_gossip)
         choices = Choices(stream)
-        yield _finished(
+        yield _run_kernel(
             Kernel(scenario, ()), lambda run: learn_normal_case(run, self._profile, choices)
         )
 
@@ -107,7 +112,7 @@ class Runs:
         byzantine: tuple[str, ...] = ()
         if moves.twins or moves.lying:
             byzantine = _byzantine(scenario, stream, first="")
-        return _finished(
+        return _run_kernel(
             Kernel(scenario, byzantine), lambda run: Adversary(run, moves, allowed, stream).run()
         )
 
@@ -123,7 +128,7 @@ class Runs:
             if turn is not None and self._profile.first_proposer in ids:
                 first = ids[(ids.index(self._profile.first_proposer) + turn) % len(ids)]
             byzantine = _byzantine(scenario, stream, first)
-        return _finished(
+        return _run_kernel(
             Kernel(scenario, byzantine),
             lambda run: DirectedRun(run, self._profile, allowed, choices).run(),
         )
@@ -132,11 +137,11 @@ class Runs:
         """The random stream of a run, its scenario, and the moves that it may make."""
         stream = self._stream(name)
         scenario = self._scenario(self._size(stream), name)
-        allowed = allowed_moves(self._base, self._model, is_byzantine=_faulty(scenario) > 0)
+        allowed = allowed_moves(self._base, self._model, is_byzantine=_tolerated(scenario) > 0)
         return stream, scenario, allowed
 
     def _size(self, stream: Stream) -> int:
-        """Draw a number of validators; 0 if the fault model keeps that of the base."""
+        """Draw a number of validators; 0 means that the base scenario's number is kept."""
         sizes = self._model.sizes
         if not sizes:
             return 0
@@ -153,8 +158,8 @@ class Runs:
         return replace(scenario, seed=int.from_bytes(derive(self._seed, name, 4), "big"))
 
 
-def _until(make: Callable[[int], Finished], max_events: int) -> Iterator[Finished]:
-    """Make numbered runs until they have cost some events."""
+def _runs_until(make: Callable[[int], Finished], max_events: int) -> Iterator[Finished]:
+    """Yield ``make(1)``, ``make(2)`` and so on, until these runs have cost ``max_events``."""
     events = 0
     for number in count(1):
         if events >= max_events:
@@ -164,7 +169,7 @@ def _until(make: Callable[[int], Finished], max_events: int) -> Iterator[Finishe
         yield finished
 
 
-def _faulty(scenario: Scenario) -> int:
+def _tolerated(scenario: Scenario) -> int:
     return max_byzantine(len(scenario.validators), declared(scenario).fault_bound)
 
 
@@ -172,17 +177,18 @@ def _byzantine(scenario: Scenario, stream: Stream, first: str) -> tuple[str, ...
     """Draw as many Byzantine validators as the protocol tolerates, with ``first`` among them."""
     ids = [validator.id for validator in scenario.validators]
     candidates = sorted(stream.sample(ids, len(ids)), key=lambda id_: id_ != first)
-    return tuple(sorted(candidates[: _faulty(scenario)], key=ids.index))
+    return tuple(sorted(candidates[: _tolerated(scenario)], key=ids.index))
 
 
-def _finished(kernel: Kernel, drive: Callable[[Kernel], None]) -> Finished:
+def _run_kernel(kernel: Kernel, drive: Callable[[Kernel], None]) -> Finished:
     """Start a kernel, and let ``drive`` take its steps."""
     try:
         with kernel.program.running(lambda: kernel.events + kernel.trial_events):
             kernel.start()
             drive(kernel)
-            # More work than events means that a node may be running away. It reaches the limit on
-            # work only in a long run, so go on.
+            # ``work`` exceeds ``events`` if handlers sent or stored unusually much, which may be
+            # the start of unbounded growth. Run on over a healthy network, so that it would hit
+            # the limit on work.
             if kernel.work > kernel.events and not kernel.judge.has_failed:
                 Recovery(kernel).decides()
     except PROTOCOL_ERRORS as error:

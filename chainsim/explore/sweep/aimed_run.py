@@ -3,8 +3,9 @@
 These strategies don't draw their faults in advance. An ``Aimer`` sees each message and decision
 during the run, and injects faults in reaction, such as a crash just after a vote.
 
-A run that doesn't pass within its duration is repeated from its scenario alone, with those faults.
-Only the outcome of that second run counts, so every reported failure replays.
+If that run hasn't passed by the end of the scenario's duration, the injected faults are written
+into the scenario, which then runs again without the aimer. Only the outcome of this second run
+counts, so every reported failure can be replayed from a scenario file.
 """
 
 from __future__ import annotations
@@ -26,25 +27,28 @@ from scenarios.schema import Scenario
 
 
 class _Overtime(Exception):
-    """Ends a first run that is likely to fail, so that only the second waits for the verdict."""
+    """Aborts the first run when it outlasts the scenario's duration. It is then likely to fail, and
+    the second run decides that anyway."""
 
 
 def run_aimed(job: Job, seed: int, scenario: Scenario, kind: type[Aimer] = Aimer) -> Outcome:
     """Run one seed in which an aimer of this ``kind`` injects faults in reaction to messages."""
     outcome, scenario = aim(job, scenario, kind)
-    # ``found`` lists the violations. An undecided run ended with open requests and no verdict.
-    if outcome.undecided and not outcome.found and not outcome.digest:  # it was given up
+    # ``outcome.found`` lists the violations. An undecided run ended with open requests and no
+    # verdict. If it has no digest either, it was aborted for lack of progress, and isn't repeated.
+    if outcome.undecided and not outcome.found and not outcome.digest:
         outcome = in_sweep(outcome, seed, scenario)
     elif outcome.found or outcome.undecided:
-        again = run_scenario(scenario, memoise=True, further=job.further, gives_up=True)
-        outcome = in_sweep(again, seed, scenario)
+        replay = run_scenario(scenario, memoise=True, further=job.further, gives_up=True)
+        outcome = in_sweep(replay, seed, scenario)
     return replace(outcome, aimed_runs=1)
 
 
 def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcome, Scenario]:
     """Run a scenario while injecting faults; return the outcome and the scenario plus faults."""
-    aimer, faults = kind(scenario, job.model), list(scenario.faults)
-    types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
+    aimer = kind(scenario, job.model)
+    faults = list(scenario.faults)
+    consensus_types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
 
     def begin(simulation: Simulation) -> None:
         world = simulation.world
@@ -52,12 +56,13 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
         def watcher(
             now_us: int, event: str, host: SimHost, sequence: int | None, message: Message | None
         ) -> list[Fault]:
+            """Returns the faults to inject when ``host`` sends a message or decides a block."""
             added: list[Fault] = []
             if now_us >= aimer.stop_us:
                 world.faults.watcher = None
             elif event == DECIDED and sequence is not None:
                 added = aimer.faults_for_decision(now_us, host.id, sequence)
-            elif message and host.kind == "validator" and message.TYPE in types:
+            elif message and host.kind == "validator" and message.TYPE in consensus_types:
                 unsynced_and_primary = host.disk.has_unsynced, host is world.primary()
                 sending = Sending(
                     now_us, host.id, message.fault_type, *message.slot(), *unsynced_and_primary
@@ -69,7 +74,7 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
         world.faults.watch((SENT, DECIDED), watcher)
 
     def progress(reached: Progress) -> None:
-        checkpoint()
+        checkpoint()  # raises if the sweep was cancelled or is out of time
         if reached.now_us > scenario.duration:
             raise _Overtime
 

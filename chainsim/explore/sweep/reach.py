@@ -1,7 +1,11 @@
 """Measures how thoroughly a search exercised a user's protocol, for its report if nothing failed.
 
 It counts how far the runs of the protocol alone (without ledger and clients) got, and which lines
-of the user's code were never executed. The results of separate seeds are merged with ``+``.
+of the user's code were never executed. A seed whose line coverage is recorded is called
+*watched*. The results of separate seeds are merged with ``+``.
+
+A search copies nodes to try alternatives, and steers some runs towards a fork. ``Reach`` also notes
+what prevented either. A *journal* is the file from which an interrupted search resumes.
 """
 
 from __future__ import annotations
@@ -71,7 +75,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
         )
 
     def with_lines(self, lines: NodeLines, seeds: int) -> Reach:
-        """Add the lines that were watched during the ``seeds`` of these runs."""
+        """Returns a copy that includes the line coverage recorded during ``seeds`` seeds."""
         if not (lines.unexecuted or lines.unwatched):
             return self
         return self + Reach(
@@ -82,12 +86,12 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def _sum(one: dict[_Key, int], other: dict[_Key, int]) -> dict[_Key, int]:
-    return dict(sorted((Counter(one) + Counter(other)).items()))
+def _sum(left: dict[_Key, int], right: dict[_Key, int]) -> dict[_Key, int]:
+    return dict(sorted((Counter(left) + Counter(right)).items()))
 
 
 def reach_of(kernel: Kernel) -> Reach:
-    """Measure the progress of one finished run of the protocol alone."""
+    """Measures the progress of one finished run of the protocol alone, which ``kernel`` ran."""
     byzantine = kernel.byzantine
     rounds = [sent.round for sent in kernel.sent if sent.is_labelled and sent.id not in byzantine]
     return Reach(

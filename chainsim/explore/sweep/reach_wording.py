@@ -1,7 +1,11 @@
 """Describes how thoroughly ``chainsim explore`` exercised a user's protocol, if nothing failed.
 
 The sentences say how far the runs of the protocol alone (without ledger and clients) got, and which
-lines of the user's code never ran. The constants give advice on making the search stronger.
+lines of the user's code never ran. ``reach.py`` measures both. The constants give advice on making
+the search stronger.
+
+Some advice concerns *claims*. A node calls ``claim(key, value)`` to tell the checks how it voted,
+so that they can detect a second, different vote under the same key.
 """
 
 from __future__ import annotations
@@ -15,6 +19,7 @@ from chainsim.support.text.quantities import plural
 from scenarios.support.short_lists import listed
 
 PLACES_SHOWN: Final = 20
+"""The maximum number of code locations in one list."""
 NO_ROUNDS: Final = (
     "no message had a round, so the search could not treat rounds differently. Name the field "
     "round, view, term or ballot, or pass term= to send (in an external process: the field term)"
@@ -27,7 +32,7 @@ UNDIRECTED: Final[dict[Undirected, str]] = {
     ),
     "no-isolation": "they need one of the fault kinds isolate and partition",
 }
-"""The reasons why a search made no *directed* runs, which it steers towards a fork."""
+"""Explains why a search made no *directed* runs, which are runs that it steers towards a fork."""
 _NO_CLAIMS: Final = (
     "the protocol made no claim, so a double vote shows only if it ends in a fork. Add "
     "{} where a node records its own vote (after {}), not beside the send, so that a boot repeats "
@@ -37,13 +42,14 @@ NO_CLAIMS: Final = _NO_CLAIMS.format('self.claim(f"{phase}/{index}/{round}", blo
 NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(
     '{"type": "claim", "key": "PHASE/INDEX/ROUND", "value": "BLOCK"}', "the sync"
 )
-"""``NO_CLAIMS`` for an external process. A claim is a node's promise to the checks."""
+"""The same advice as ``NO_CLAIMS``, for a protocol that runs in an external process."""
 
 
 def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterator[str]:
-    """Describe the ``runs`` runs that ``seeds`` seeds made; ``reach`` may cover only some of them.
+    """Yields the report's lines for a search that made ``runs`` runs from ``seeds`` seeds.
 
-    ``is_node`` says that the protocol is Python code, whose lines can be watched.
+    A search that was resumed from an old journal file has no measurements for its earlier runs.
+    ``is_node`` is true if the protocol is a Python class; only then is line coverage measured.
     """
     if reach.runs < runs:
         older = plural(runs - reach.runs, "run")
@@ -58,7 +64,8 @@ def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterat
 
 
 def _depth(reach: Reach) -> str:
-    """Say how many runs decided, and which rounds half and a tenth of them reached."""
+    """Says how many runs reached a decision, and the highest consensus round that half of the runs,
+    and a tenth of them, got to."""
     text = f"{reach.decided:,} of {reach.runs:,} decided ({100 * reach.decided // reach.runs} %)"
     for share, divisor in (("half", 2), ("a tenth", 10)):
         count = 0
@@ -71,6 +78,7 @@ def _depth(reach: Reach) -> str:
 
 
 def _unexecuted(reach: Reach, seeds: int) -> str:
+    """Lists the lines of the user's code that no run executed, as ``file:3-5,9 (function)``."""
     if not reach.unexecuted:
         return "lines never executed: unknown, since no function of your files was watched"
     heading = "lines never executed"

@@ -2,8 +2,8 @@
 
 Such a run has no ledger and no clients. It follows a *schedule*: a list of steps such as
 deliveries, time-outs and restarts. A *token* is a short string that stands for a batch of requests,
-and a *lie* is a message that a Byzantine validator has forged. The *account* tells what each node
-did, line by line.
+and a *lie* is a message that a Byzantine validator has forged. The *account* is a readable
+narrative of the run, in which each ``Line`` tells of one action.
 """
 
 from typing import Literal

@@ -1,8 +1,10 @@
-"""Words the cause of a difference between a run and the same run without faults.
+"""Puts into words why a run differs from the same run without faults.
 
-The summary and the stored tables use these clauses, such as "bank-a was absent". A *move* is an
-investor's change of custodian; it *overtakes* a delayed deal that still uses the old account. An
-*entry node* is one through which a party sends its transactions.
+The summary and the stored tables use these clauses, such as "bank-a was absent". A *step* is a
+planned transaction. An *entry node* is one through which a party sends its transactions.
+
+A *move* is an investor's change of custodian, which empties the old accounts. If a fault delays a
+sale out of such an account, the move may *overtake* it, and the sale then fails.
 """
 
 from __future__ import annotations
@@ -31,16 +33,16 @@ _IN_OUTAGE: Final[dict[Kind, str]] = {
     "race": "steps raced after an outage",
     "unfinished": "{type} of {party} is unfinished because of an outage",
 }
-"""The clauses for causes whose root is an outage; they blame no sender."""
+"""Replacements for the clauses above if an outage is behind the cause. They blame no party."""
 
 
 def cause(root: Cause) -> str:
-    """A cause as a clause: ``bank-a was absent``. Different causes can have the same clause."""
+    """Describe a root cause in a clause, such as ``bank-a was absent``."""
     return brief_cause(root) + outage_of(root)
 
 
 def outage_of(root: Cause) -> str:
-    """The end of a cause's clause, which describes its outage; empty if it has none."""
+    """The description of a cause's outage in parentheses, to append to its clause; else empty."""
     return f" ({root.outage})" if root.outage else ""
 
 
@@ -50,7 +52,7 @@ def brief_cause(root: Cause) -> str:
         delay = f" while {brief_cause(root.delay)}" if root.delay else ""
         return f"{move_name(root.move)} {_effect_of(root.move)}{delay}"
     clause = "{censor} censored {party}" if root.censor else _CAUSES[root.kind]
-    if root.is_faked:
+    if root.is_faked:  # Byzantine validators told the client that it had succeeded
         clause = "{type} of {party} was falsely confirmed and never executed"
     if root.entry_nodes and not root.censor:
         clause = "{party} {was} absent while the {entry}"

@@ -1,17 +1,21 @@
-"""Adapts the transactions of a ``move``, which takes customers' holdings to a new custodian.
+"""Helps the dispatcher to run a ``move``, which takes customers' holdings to a new custodian.
 
-Each customer has a *lane*: the steps (planned transactions) that open its new account and empty its
-old ones. A lane runs on its own, and the market doesn't wait for it. Each transfer takes all that
-is free when it is sent, and is dropped if nothing is. What stays behind is a *leftover*.
+The dispatcher decides when each planned transaction (*step*) is sent. In a move, each customer has
+a *lane*: the steps that open its new account and empty its old ones. ``lane.accounts`` lists the
+old accounts, and the new one last. Balances aren't known in advance, so each transfer is rewritten
+when it is sent, to take the whole free balance. What stays behind is a *leftover*.
 
-The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, or
-while a freeze of its account is under way. If a freeze lets nothing of a customer move, the
-customer gets no new account, which would be a way round the freeze. A FREEZE with ``wait = false``,
-or from a test or the dashboard, doesn't wait for a transfer that is under way; if that transfer
-then takes frozen holdings, a check fails.
+A move must not evade a freeze:
 
-Other steps go on past a move that waits for an unresponsive party. A step that needs the move's new
-account must not, since the ledger would refuse it.
+- The ledger lets a forced transfer take frozen holdings. So none is sent out of a frozen account,
+  or while a freeze of that account is in flight.
+- If a freeze blocks all of a customer's holdings, the customer gets no new account.
+
+One race remains. A FREEZE with ``wait = false``, or from a test or the dashboard, doesn't wait for
+a transfer in flight. If that transfer then takes frozen holdings, a check fails.
+
+Other steps normally skip past a move that waits for an unresponsive party. But a step that uses the
+move's new account must wait, since the ledger would refuse it.
 """
 
 from __future__ import annotations
@@ -35,7 +39,7 @@ from scenarios.verbs.spec import Lane, Leftover
 
 
 class Moves:
-    """The freezes that the blocks show, and the orders of authorities that are under way."""
+    """Tracks the moves in progress, and the freezes that affect them."""
 
     def __init__(self, funds: Funds, register: Register) -> None:
         self._funds: Final = funds
@@ -43,9 +47,9 @@ class Moves:
         self._lanes: Final[dict[str, list[VerbRun]]] = {}
         """New account -> the lanes into it that have begun and not ended."""
         self._freezes: Final[Counter[str]] = Counter()
-        """Account or party -> the number of orders that freeze it as a whole."""
+        """Account or party -> the number of freezes in force on all of its holdings."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
-        """Account -> the freezes, and the forced transfers of moves, that have been sent."""
+        """Account -> the steps sent so far that freeze it, or that empty it by forced transfer."""
         self._withheld: Final[set[str]] = set()
         """The accounts that a move has not opened because of a freeze."""
         self._paid: Final[set[tuple[str, int]]] = set()
@@ -53,7 +57,7 @@ class Moves:
         self._unbooked: set[tuple[str, str]] = set()
         """The holdings for which a move has sent a transfer that no block has debited yet."""
         self._substitutes: Final[dict[Lane, dict[tuple[str, str], str]]] = defaultdict(dict)
-        """Lane -> planned (account, asset) -> the older account that is emptied instead."""
+        """Lane -> (planned source account, asset) -> the account that is emptied in its place."""
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
@@ -71,24 +75,24 @@ class Moves:
         return bool(self._freezes[account] or self._freezes[lane.customer])
 
     def can_move(self, lane: Lane) -> bool:
-        """Whether a lane's old accounts have anything that is free, and under no freeze."""
+        """Whether any old account of the lane has a free balance and isn't frozen."""
         held = (account for account, asset in lane.old_holdings if self._funds.free(account, asset))
         return any(not self._is_frozen(lane, account) for account in held)
 
     def is_barred(self, step: DispatchStep) -> bool:
-        """Whether a step begins a lane in which a freeze lets nothing move, or else names the
-        account that such a lane has not opened."""
+        """Whether a freeze rules out the step. That applies to opening a new account into which
+        nothing could move, and to any step outside a move that uses an account left unopened so."""
         lane = step.plan.lane
         if lane is None:
-            return bool(self._withheld) and self._lacks(names_of(step.plan, step.place))
+            return bool(self._withheld) and self._has_unopened(names_of(step.plan, step.place))
         if step.plan.type != "ACCOUNT_OPEN" or self.can_move(lane):
             return False
-        return self._lacks(lane.accounts[:-1]) or any(
+        return self._has_unopened(lane.accounts[:-1]) or any(
             self._is_frozen(lane, account) or self._funds.bound[account, asset, "frozen"]
             for account, asset in lane.old_holdings
         )
 
-    def _lacks(self, names: Iterable[str]) -> bool:
+    def _has_unopened(self, names: Iterable[str]) -> bool:
         """Whether any of ``names`` is an account that a freeze has kept from being opened."""
         return not self._withheld.intersection(names) <= self._register.new_accounts
 
@@ -96,7 +100,8 @@ class Moves:
         self._lanes.setdefault(lane.accounts[-1], []).append(run)
 
     def delayed_move_before(self, step: DispatchStep) -> DispatchStep | None:
-        """The step of an earlier move that ``step`` needs, but that no queue makes it wait for."""
+        """Returns the pending step of an earlier move if ``step`` depends on it, and would
+        otherwise overtake it. Returns None if there is none."""
         if not self._lanes:
             return None
         for account in names_of(step.plan, step.place):
@@ -104,20 +109,24 @@ class Moves:
                 delayed = run.current
                 if run.failure or delayed is None or delayed.plan.at_us >= step.plan.at_us:
                     continue
-                is_passed = delayed.absent or step.place is None
-                if is_passed and self._needs_lane(step, delayed.plan.lane):
+                # ``step`` overtakes the move if that is stuck on an absent party, or if ``step``
+                # takes no part in the usual ordering (it has no ``place``).
+                overtakes = delayed.absent or step.place is None
+                if overtakes and self._needs_lane(step, delayed.plan.lane):
                     return delayed
         return None
 
     def _needs_lane(self, step: DispatchStep, earlier: Lane | None) -> bool:
-        """Whether a step that names the new account of an unfinished lane must wait for that."""
+        """Whether ``step``, which uses the new account of the lane ``earlier``, must wait for
+        it."""
         assert earlier is not None
         if lane := step.plan.lane:
-            # A move that empties the same old accounts does without, and so gets its customer
-            # past an absent custodian. Any other would miss what is still to arrive.
+            # Suppose that the earlier move is from A to B, and this one empties B. It must wait, or
+            # it would miss what is still to arrive in B. But if it also empties A, it can go ahead,
+            # which rescues the customer if B's custodian is unresponsive.
             takes_from_it = earlier.accounts[-1] in lane.accounts[:-1]
             return takes_from_it and not set(earlier.accounts) <= set(lane.accounts)
-        # Once the account is open, a step that lacks its money is sent again, like any other.
+        # Any other step needs only the account to exist. If funds are missing, it is retried later.
         return earlier.accounts[-1] not in self._register.new_accounts
 
     def wait_for_move(self, step: DispatchStep) -> DispatchStep | None:
@@ -129,7 +138,8 @@ class Moves:
         return delayed
 
     def operation(self, step: DispatchStep) -> bytes:
-        """The transaction of a move's step as it would be sent now; empty if nothing can move."""
+        """Returns a move's encoded transaction for the present balances; b"" if nothing can
+        move."""
         body, lane = body_of(step.plan), step.plan.lane
         if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
             return step.plan.operation
@@ -140,8 +150,11 @@ class Moves:
         return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, free))).encode()
 
     def _choose_source(self, lane: Lane, body: tx.Transfer | tx.ForcedTransfer) -> str:
-        """The account that a transfer which is due empties. If the planned one has none of the
-        asset, it is an old account that has some, but no planned transfers of its own."""
+        """Returns the account from which a transfer should take its asset.
+
+        That is normally the planned source. If it holds none of the asset, the transfer is
+        redirected to another old account that holds some and has no transfer of its own.
+        """
         asset, substitutes = body.amount.asset, self._substitutes.get(lane, {})
         if (body.source, asset) in substitutes or self._funds.free(body.source, asset):
             return self._source(lane, body.source, asset)
@@ -154,11 +167,12 @@ class Moves:
         return body.source
 
     def _source(self, lane: Lane, planned: str, asset: str) -> str:
-        """The account that a lane's transfer of a planned holding empties."""
+        """Returns the substitute that was chosen for the account ``planned``, or else that
+        account."""
         return self._substitutes.get(lane, {}).get((planned, asset), planned)
 
     def on_ended(self, lane: Lane, run: VerbRun) -> None:
-        """Note the end of a lane, and give it its ``leftovers``."""
+        """Notes the end of a lane, and stores what it left behind in ``run.leftovers``."""
         account = lane.accounts[-1]
         if others := [other for other in self._lanes.pop(account, ()) if other is not run]:
             self._lanes[account] = others
@@ -168,8 +182,10 @@ class Moves:
         self._substitutes.pop(lane, None)  # A repetition of the move may have an equal lane.
 
     def _leftovers(self, lane: Lane, run: VerbRun) -> Iterator[Leftover]:
+        """Yields what remains in the lane's old accounts, including coupons that are still owed."""
         unpaid = {series for series, _ in set(lane.recorded) - self._paid}
-        # A lane may end before its transfers are due.
+        # The receipt code of each transfer. The first step opens the account, and later steps are
+        # missing if the lane ended early.
         codes = {
             (self._source(lane, account, asset), asset): step.code
             for (account, asset), step in zip(lane.holdings, run.steps[1:], strict=False)
@@ -190,6 +206,7 @@ class Moves:
                 yield Leftover(account, asset, 0, "coupon")
 
     def on_offered(self, step: DispatchStep) -> None:
+        """Records a transfer or a freeze at the moment when it is handed to its client."""
         if step.plan.lane and isinstance(
             body := body_of(step.plan), tx.Transfer | tx.ForcedTransfer
         ):
@@ -211,7 +228,8 @@ class Moves:
         return None
 
     def _ordered_account(self, step: DispatchStep) -> str:
-        """The account that a step freezes, or that a move empties by order; else empty."""
+        """Returns the account that the step freezes, or empties by a move's forced transfer, or
+        ""."""
         if step.plan.type != "FREEZE" and not step.plan.is_move:
             return ""
         match body_of(step.plan):

@@ -1,10 +1,12 @@
-"""Follows the ledger's register of parties, licences and seats in the validator set.
+"""Tells the dispatcher which parties, licences and validators the ledger currently has.
 
-A scenario's actions (*verbs*) are planned as transactions (*steps*) before the run, when it isn't
-known which of them will fail. So the plan gives a verb every step that it may need, and every
-co-signer that may have a seat. With the register, the dispatcher drops the needless steps, and lets
-only validators sign. The proposer and the voting key remain predictions; if they are wrong, the
-ledger refuses the change.
+A scenario's actions (*verbs*), such as admitting a validator, are planned as transactions (*steps*)
+before the run, when it isn't known which of them will fail. So the plan gives a verb every step
+that it may need, and as co-signers all parties that may be validators (have a *seat*) by then.
+
+The dispatcher, which sends the steps, uses this module to drop the needless ones, and to keep only
+the co-signers that really have a seat. A verb's proposer and voting key stay as planned; if they
+turn out to be wrong, the ledger refuses the change.
 """
 
 from __future__ import annotations
@@ -22,20 +24,20 @@ from scenarios.verbs.register import REGISTERED_TYPES, Register
 
 
 def changes_seats(step: DispatchStep) -> bool:
-    """Whether a step is the transaction with which ``admit`` or ``expel`` orders its change."""
+    """Whether a step is the VALIDATOR_UPDATE of the verb ``admit`` or ``expel``."""
     return step.plan.verb is not None and step.plan.type == "VALIDATOR_UPDATE"
 
 
 class Permissions:
-    """The changes that the ledger has accepted, and the seats that are in force."""
+    """The ledger's ``register`` of parties and licences, and its current validators."""
 
     def __init__(
         self, register: Register, *, has_nodes: bool = True, quorum: Quorum | None = None
     ) -> None:
         self.fault_bound: Final = FaultBound(quorum=quorum)
         self.has_nodes: Final = has_nodes
-        """False in a screened run, which has a ledger but no validators, so nothing may wait for
-        one."""
+        """False if the market is simulated without consensus, as in a stress test's estimates. No
+        step may then wait for a validator."""
         self.register: Final = register
         self.seated: dict[NodeId, Sequence] = dict.fromkeys(register.members, 0)
         """The validators in force, each with the block after which its term began."""
@@ -44,12 +46,14 @@ class Permissions:
         self.ordered_us = -1
         """When the latest change of the validators became known."""
         self._is_scheduled = False
+        """Whether the ledger has scheduled a change of validators for the end of the epoch."""
         self._entered: Final[set[tuple[str, int, bytes]]] = set()
+        """The (sender, request number, operation) of each transaction applied to the register."""
 
     @property
     def is_changing(self) -> bool:
-        """Whether a change of the validators is not in force yet, so that the ledger would refuse
-        another."""
+        """Whether a change of validators is pending. The ledger refuses another until it is
+        done."""
         is_pending = self._is_scheduled or self.register.members != list(self.seated)
         return is_pending and self.has_nodes
 
@@ -59,13 +63,14 @@ class Permissions:
         return self.is_changing and not self._is_scheduled
 
     def needs_candidacy(self, node: NodeId, proposer: str) -> bool:
-        """Whether a node must follow the chain before the vote on its seat. If the ledger is sure
-        to refuse the seat, the node gets no access, and the ledger gives the reason at once."""
+        """Whether a node should start to follow the chain, as a candidate, before the vote to admit
+        it. There is no point in that if the ledger is certain to refuse the node."""
         is_barred = node in self.seated or self.register.licence(node) == "REVOKED"
         return self.has_nodes and proposer in self.seated and not is_barred
 
     def on_accepted(self, now_us: int, sender: str, number: int, operation: bytes) -> None:
-        """Enter an accepted transaction once. A real client may report it before its block does."""
+        """Apply an accepted transaction to the register. It may be reported twice, by its client
+        and by its block, and only the first report counts."""
         transaction = decode(operation)
         if transaction is None or (sender, number, operation) in self._entered:
             return
@@ -76,7 +81,7 @@ class Permissions:
             self.ordered_us = now_us
 
     def on_block(self, now_us: int, block: Block) -> bool:
-        """Enter the changes of a block, and return whether it has any."""
+        """Apply a block's changes to the register, and return whether it had any."""
         has_changes = False
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type in REGISTERED_TYPES and receipt.code == OK:
@@ -96,8 +101,8 @@ class Permissions:
         return has_changes
 
     def cosigners(self, step: DispatchStep) -> tuple[str, ...]:
-        """The co-signers of a step. For a verb's vote, only the planned ones that have a seat
-        now."""
+        """The co-signers of a step. If it is a vote of the validators, planned co-signers that have
+        no seat are left out."""
         if step.plan.verb is None or step.plan.type not in ("VALIDATOR_UPDATE", "RULES_UPGRADE"):
             return step.plan.cosigners
         seated = (party for party in step.plan.cosigners if party in self.seated)

@@ -1,9 +1,13 @@
 """The planned transactions (*steps*) of a running simulation, and the queues that order them.
 
-The plan is cut into *rounds*. A step waits for all earlier rounds, and for the earlier steps on its
-accounts and its *deal* (a trade, payment or bid). Each of these has a ``Queue``. A step whose
-client is unresponsive is *deferred*: only the steps of its own deal go on waiting for it. A *verb*
-is a scenario's action of several steps.
+The dispatcher uses these classes to send steps in a safe order even under faults, so that a payment
+doesn't overtake the one that funds it. The list of all steps, the *plan*, is cut into *rounds*. A
+step waits for all earlier rounds, and for the earlier steps on its accounts and its *deal* (a
+trade, payment or bid). Each of these has a ``Queue``, in which a lower *rank* goes first. A step's
+``place`` names its round, accounts and deal; a step without one is *unordered* and never waits.
+
+A step whose client is unresponsive is *deferred*: only the steps of its own deal go on waiting for
+it. A *verb* is a scenario's action of several steps, such as a sale.
 """
 
 from __future__ import annotations
@@ -55,38 +59,42 @@ class DispatchStep:
     def __init__(
         self, client: NodeId, plan: Submission, index: int = -1, place: Place | None = None
     ) -> None:
-        """``index`` is the step's position in the plan, if any; no ``place`` means no waiting."""
+        """``index`` is the step's position in the plan, or -1."""
         self.client: Final = client
         self.plan: Final = plan
         self.index = index
         self.place = place
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
+        """A "held" step is due but waits. A "parked" one was refused for lack of a deferred step,
+        and is sent again once that has succeeded."""
         self.absent: NodeId = ""
-        """The unresponsive client because of which later steps skip this one; empty if none."""
+        """The unresponsive client because of which this step is deferred; empty if it isn't."""
         self.last_absent: NodeId = ""
         """The latest value of ``absent`` that was not empty."""
         self.deal: tuple[Queue, int] | None = None
         """The queue of the step's trade, payment or bid, and the step's rank there."""
         self.proposal: DispatchStep | None = None
-        """For a later step of a random trade: the proposal without which it is not sent."""
+        """If the step continues a randomly generated trade: that trade's proposal, which must
+        succeed first."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
-        """The queues in which the step waits, each as (queue, own rank, rank to wait below)."""
+        """The queues in which the step waits, each as (queue, rank, relaxed rank). It waits for the
+        steps below its rank, or only for those below the relaxed rank if it may overlap others."""
         self.joined: tuple[tuple[Queue, int, int], ...] = ()
         """The queues in which others wait for this step, in the same form as ``queues``."""
         self.waits_in: Queue | None = None
         self.followers: dict[DispatchStep, None] | None = None
-        """The steps of verbs that wait for this one even while it is deferred, and those of a
-        random trade that wait for its next attempt."""
+        """The steps that have called ``follow`` on this one, as an ordered set."""
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
         self.resumes_us = 0
-        """The time until which the step waits for other clients to return, after its own has."""
+        """When the step's own client is back from an absence, the step gives other clients until
+        this time to return too."""
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
         self.answer: records.Final | records.Refused | None = None
         """The client's result; kept only for a verb's step."""
         self.receipt: Receipt | None = None
-        """The receipt in a block, for a verb's ordered step, whose client may never get it."""
+        """For an ordered step of a verb: its receipt from the block, as the client may get none."""
         self.operation = b""
         """The transaction as it was last sent."""
         self.waited_for: int | UnsetType = UNSET
@@ -94,14 +102,13 @@ class DispatchStep:
 
     @property
     def debits(self) -> tuple[Debit, ...]:
-        """The amounts that the step takes from free balances; none if it is outside the plan's
-        order."""
+        """The amounts that the step takes from free balances; none if it is unordered."""
         return self.place.debits if self.place else ()
 
     def intended_body(self) -> Body | None:
-        """The planned body, if the step has an order and is meant to succeed."""
-        is_meant = self.place is not None and self.plan.expect_code in ("", OK)
-        return body_of(self.plan) if is_meant else None
+        """The transaction's body; None if the step is unordered or expects to be refused."""
+        should_succeed = self.place is not None and self.plan.expect_code in ("", OK)
+        return body_of(self.plan) if should_succeed else None
 
     def refusal_of_proposal(self) -> str:
         """The code with which the ledger has refused ``proposal`` for good; else empty."""
@@ -165,8 +172,8 @@ class DispatchStep:
 
 
 class Probe(DispatchStep):
-    """A NOOP with which a central bank tests the network before it closes a sale, or with which a
-    verb gets the block that a change of seats needs."""
+    """An empty transaction (NOOP). A central bank sends one to test the network before it closes a
+    sale. A verb sends one when a change of validators needs another block to take effect."""
 
     __slots__ = ()
 
@@ -196,15 +203,16 @@ class CleanUp(DispatchStep):
 class Queue:
     """The unfinished steps of one account or deal, or of all rounds; lower ranks go first.
 
-    Steps leave lazily: an entry stays until it comes first and is found to be out of date.
+    A finished step isn't removed at once, but only when it reaches the top of its heap.
     """
 
     __slots__ = ("_deferred", "_is_deal", "_members", "waiting")
 
     def __init__(self, *, is_deal: bool = False) -> None:
-        """If ``is_deal``, even a deferred step blocks the next one, until it is refused."""
+        """In a deal's queue (``is_deal``), even a deferred step blocks the next one."""
         self._is_deal: Final = is_deal
         self._members: Final[list[tuple[int, int, DispatchStep]]] = []
+        """The steps that block others. All three heaps hold (rank, position in the plan, step)."""
         self._deferred: Final[list[tuple[int, int, DispatchStep]]] = []
         self.waiting: Final[list[tuple[int, int, DispatchStep]]] = []
 
@@ -257,8 +265,12 @@ class Queue:
 
 
 class Queues:
-    """All queues: that of the rounds, and one for each account, deal and group of authorities'
-    orders."""
+    """All queues: one for the rounds, and one for each account and each deal.
+
+    A few steps, such as a freeze or a change of custodian, must not hold up a whole round. They
+    join the queue of a named group in ``_orders`` instead, and only steps that await that group
+    wait.
+    """
 
     def __init__(self) -> None:
         self._rounds: Final = Queue()
@@ -268,7 +280,7 @@ class Queues:
 
     def first(self) -> DispatchStep | None:
         """The earliest step of the plan that is due, and neither done nor deferred. Changes of
-        seats that hold up no round don't count, since they move no funds."""
+        validators that are outside the rounds' queue don't count, since they move no funds."""
         step = self._rounds.first()
         if self._orders:
             for other in (self._orders[ALL_ORDERS].first(), self._orders[ALL_MOVES].first()):
@@ -290,7 +302,7 @@ class Queues:
         step.queues = step.joined = tuple(queues)
         if place.awaited_groups:
             step.queues += self._of_orders(place.awaited_groups, place.round)
-        if place.order_groups:  # They take the place of the round.
+        if place.order_groups:  # The step joins these groups instead of the rounds' queue.
             step.joined = (*self._of_orders(place.order_groups, place.round), *queues[1:])
         for queue, rank, _ in step.joined:
             queue.join(step, rank)
@@ -320,13 +332,13 @@ class Sender:
         self.served_us = 0
         """When a request of the client was last executed or answered, or it began to wait."""
         self.steps: Final[dict[DispatchStep, None]] = {}
-        """The client's steps that are due and unfinished, except those that never wait."""
+        """The client's ordered steps that are due and unfinished."""
         self.backlog: Final[list[tuple[int, DispatchStep]]] = []
         """A heap of the steps that wait for room in the client's queue."""
         self._unsigned: Final[OrderedDict[int, DispatchStep]] = OrderedDict()
-        """The submissions that the client has not signed yet, by ticket."""
+        """The submissions that the client has not signed yet, by *ticket* (their serial number)."""
         self._ordered = 0
-        """The number of unsigned submissions that take part in the plan's dependency order."""
+        """The number of those that are ordered steps."""
         self._signed: Final[dict[int, DispatchStep]] = {}
         """The signed submissions without a result, by request number."""
 
@@ -340,7 +352,7 @@ class Sender:
         return [*self._signed.values(), *self._unsigned.values()]
 
     def _has_room(self) -> bool:
-        """Whether the client's queue has room. Steps with dependencies may fill only half of it."""
+        """Whether the client's queue has room. Ordered steps may fill only half of it."""
         return len(self._unsigned) < self._limit and 2 * self._ordered < self._limit
 
     def wait_for_room(self, step: DispatchStep) -> bool:
@@ -355,6 +367,7 @@ class Sender:
         return [heappop(self.backlog)[1]] if self._has_room() else []
 
     def offered(self, ticket: int, step: DispatchStep) -> None:
+        """Note that a step was handed to the client."""
         if not self.is_waiting:
             self.served_us = step.sent_us
         self._unsigned[ticket] = step

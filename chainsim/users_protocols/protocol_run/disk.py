@@ -1,7 +1,8 @@
 """Models one node's disk, for runs of a user's protocol without a ledger or clients.
 
-A write is durable once a later *sync* has finished. A crash keeps only a prefix of the other
-writes. The node's *ledger* is represented by its number of decisions.
+A write is durable once a later *sync* has finished. A crash keeps only a prefix of the writes that
+are not durable yet. Such runs have no real ledger, so ``decided``, the number of decisions that the
+node has stored, stands in for it.
 """
 
 from __future__ import annotations
@@ -18,17 +19,17 @@ class _Sync(NamedTuple):
     id: int
     writes: list[Write]
     decided: int
-    """The length of the ledger when the sync began."""
+    """The node's number of decisions when the sync began."""
 
 
 class Disk:
-    """A node's records, and the length of its ledger."""
+    """A node's records, and the number of its stored decisions."""
 
     def __init__(self) -> None:
         self.records: list[Any] = []
         """The durable records, oldest first."""
         self.decided = 0
-        """The durable length of the ledger."""
+        """The number of decisions that are durable."""
         self.syncs: Final[deque[_Sync]] = deque()
         """The unfinished syncs, oldest first."""
         self.unsynced: list[Write] = []
@@ -36,7 +37,7 @@ class Disk:
         self.writes = 0
         """The number of writes so far."""
         self.is_slow = False
-        """Whether syncs finish only in steps of their own."""
+        """If set, a sync doesn't finish at once, but only when the run's schedule says so."""
 
     def begin_sync(self, id_: int, decided: int) -> None:
         self.syncs.append(_Sync(id_, self.unsynced, decided))

@@ -1,8 +1,9 @@
-"""Drives the kernel in virtual time, over a healthy network and with clients that keep asking.
+"""An event loop that runs a user's consensus protocol in virtual time, over a healthy network.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *token* is a string that stands for a batch of requests. A search for
-failures derives from ``Network``, and overrides the methods under "Choices".
+The *kernel* holds the protocol's nodes (``Process``), without a ledger or clients, and executes one
+*step* at a time, such as a delivery or a timer. ``Network`` decides when each step happens. It also
+stands in for the clients, by handing the nodes *tokens*: strings that represent batches of
+requests. A search for failures subclasses it, and overrides the methods under "Choices".
 """
 
 from __future__ import annotations
@@ -39,15 +40,15 @@ class Network:
         self.queue: Final[list[tuple[int, int, Action, Process, Any]]] = []
         """A heap of the time, serial number, action, process and argument of each planned step."""
         self.copies: Final[dict[str, list[Process]]] = {id_: [] for id_ in kernel.ids}
-        """The processes that take part, by validator."""
+        """Validator -> its running processes. A Byzantine validator may run as several copies."""
         self._serial = 0
         self._messages_routed = 0
         submitted = (number for step, _, _, number, _ in kernel.taken if step is steps.Submit)
         self._last_number = max(submitted, default=0)
         self._tokens: Final[dict[Process, tuple[int, int]]] = {}
-        """The number of each process's last token, and its boots at that time."""
+        """Process -> (the number of its last token, how often it had booted at that time)."""
         self._served: Final[dict[Process, tuple[int, int, int]]] = {}
-        """The boots, term and decisions of each process when it last got a token as a leader."""
+        """Process -> its (boot count, term, decision count) when it last got a token as leader."""
 
     def join(self, process: Process) -> None:
         """Let a process take part, and boot it if it is down."""
@@ -58,7 +59,7 @@ class Network:
         self.plan(self._request_timeout_us, self._serve_overdue, process, (0, 0, 0))
 
     def resume(self, process: Process) -> None:
-        """Let a process take part that has taken steps before, with a healthy disk and links."""
+        """Like ``join``, for a process that has run before. First repairs its disk and links."""
         kernel = self.kernel
         process.disk.is_slow = False
         kernel.sync(process)
@@ -76,7 +77,7 @@ class Network:
         try:
             self._take_steps()
         finally:
-            self.queue.clear()  # its methods would keep the whole run alive in a cycle
+            self.queue.clear()  # its bound methods form a reference cycle with ``self``
 
     def _take_steps(self) -> None:
         kernel, queue, judge = self.kernel, self.queue, self.kernel.judge
@@ -106,7 +107,7 @@ class Network:
         )
 
     def send(self, receiver: Process, message: Message) -> None:
-        """Plan a delivery with a usual latency. This repeats ``plan``, as it is called so often."""
+        """Plan a delivery with a random latency. ``plan`` is inlined here for speed."""
         self._serial += 1
         at_us = self.kernel.now_us + (1 + self.stream.bits(LATENCY_BITS)) * self.unit_us
         heappush(self.queue, (at_us, self._serial, self.deliver, receiver, message))
@@ -126,7 +127,7 @@ class Network:
         if is_running and process in self.copies[process.id]:
             self.fire(process, name)
 
-    # Tokens, after "Submitting" in the pipe's reference
+    # Handing out tokens, by the rules under "Submitting" in docs/reference/pipe-protocol.md
 
     def _serve_leader(self, process: Process) -> None:
         """A leader gets a new token in each term, and after each decision."""
@@ -136,8 +137,9 @@ class Network:
             self._offer(process, insists=False)
 
     def _serve_overdue(self, process: Process, waited: tuple[int, int, int]) -> None:
-        """A node gets the requests that have waited for 1, 2, 4 and then every 8 time-outs.
-        ``waited`` has their number, and the node's boots and decisions when the count began."""
+        """Imitates clients that retry: offers a token to a node that has decided nothing for 1, 2,
+        4 and then every 8 request time-outs. ``waited`` is (time-outs so far, boot count, decision
+        count); the counting restarts when the node boots or decides."""
         timeouts, *began = waited
         timeouts = timeouts + 1 if began == [process.boots, process.decided] else 1
         if timeouts in (1, 2, 4) or timeouts % 8 == 0:
@@ -146,8 +148,11 @@ class Network:
         self.plan(self._request_timeout_us, self._serve_overdue, process, waited)
 
     def _offer(self, process: Process, *, insists: bool) -> None:
-        """Each process has tokens of its own, so that different proposals look different. A mempool
-        keeps a token, so it gets an undecided one again only after a boot, or a long wait."""
+        """Submits a token to a process. Each gets its own, so that different proposals differ.
+
+        A protocol with a mempool remembers its token, so it gets no new one until that is decided.
+        The old one is submitted again only after a reboot, or if the caller ``insists``.
+        """
         kernel = self.kernel
         number, boots = self._tokens.get(process, (0, 0))
         if not (number and kernel.has_mempool) or token_text(number) in kernel.log.values():

@@ -1,4 +1,8 @@
-"""Members of a coalition share their keys, and the one that leads signs for all of them."""
+"""Members of a coalition share their keys, and the one that leads signs for all of them.
+
+In this Byzantine behaviour, several validators (the *coalition*) try together to fork the chain.
+The class constants are explained in ``Behaviour``, and the rules in consensus/pbft/README.md.
+"""
 
 from __future__ import annotations
 
@@ -40,9 +44,10 @@ class Collude(Rewriter):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._variants: Final[dict[tuple[int, View, Sequence], tuple[list[Message], ...]]] = {}
+        """(epoch, view, sequence) -> the proposal and votes for each of the two groups."""
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
-        if message.sender != self.attacker.id or not self._is_ours(message):
+        if message.sender != self.attacker.id or not self._is_led_by_member(message):
             return [message]
         if isinstance(message, Vote) or to in self.attacker.options.members:
             return []  # the leader votes for all
@@ -55,7 +60,7 @@ class Collude(Rewriter):
             return [forged for place in group_indexes for forged in variants[place]]
         return [message]
 
-    def _is_ours(self, message: Message) -> bool:
+    def _is_led_by_member(self, message: Message) -> bool:
         """Whether ``message`` is a proposal or vote in a view that a coalition member leads."""
         if not isinstance(message, Statement):
             return False

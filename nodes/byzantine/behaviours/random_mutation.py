@@ -1,4 +1,8 @@
-"""Random small changes to single messages: a fuzzer."""
+"""Random small changes to single messages: a fuzzer.
+
+A Byzantine validator with this behaviour tests that its peers reject malformed messages. Chances
+are in parts per million. ``Behaviour`` explains the class constants.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Sends copies of its messages in which one field is wrong, and all else is right."""
+"""Sends copies of its messages in which one field is wrong, and all else is right.
+
+This Byzantine behaviour tests that receivers validate every field. A *change* names one corruption,
+by message type and field. Some changes borrow the wrong value from another message, so recent ones
+are kept. A *slot* is a (view, sequence number). ``Behaviour`` explains the class constants.
+"""
 
 from __future__ import annotations
 
@@ -57,14 +62,15 @@ class WrongField(Behaviour):
         return done
 
     def _copies(self, message: Message) -> list[Message]:
+        """Returns the altered copies to send ahead of ``message``."""
         kind = type(message)
         last = self._last.get(kind)
         if last is not None and last.slot() != message.slot():
             self._sent[kind] = last
         self._last[kind] = message
-        others, own = self._heard.get(kind), self._sent.get(kind)
+        heard, earlier = self._heard.get(kind), self._sent.get(kind)
         made = (
-            changed(message, change, self.attacker, others, own) for change in self._chosen(kind)
+            changed(message, change, self.attacker, heard, earlier) for change in self._chosen(kind)
         )
         return [copy for copy in made if copy is not None]
 

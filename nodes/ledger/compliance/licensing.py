@@ -1,4 +1,4 @@
-"""The licence states of exchanges (VASPs), and the transactions that change them.
+"""The licence states of crypto exchanges (VASPs), and the transactions that change them.
 
     NONE -> NOC_GRANTED -> APPLIED -> LICENSED <-> SUSPENDED -> REVOKED
             NOC_GRANTED -> LAPSED
@@ -7,6 +7,10 @@ An exchange first gets a no-objection certificate (NOC). The licensing authority
 attests its registration with goAML, the anti-money-laundering system, and the company registrar
 (SECP) its incorporation. Applying for a licence needs both, and the regulations must be in force. A
 revocation also queues the removal of the firm's validator, if it has one (see ``validators``).
+
+Each ``Body`` class is a transaction type, and the function below it executes that type. The class
+constants (``DEAL``, ``LINE``, ``TRAITS`` and so on) are labels for reports, which ``Body``
+explains.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ A firm whose licence is revoked leaves the committee. Its removal is queued and 
 because the licensing authority has decided it. The ledger schedules it at the end of the first
 block in which no other change is in progress and at least four members remain. If a quorum orders
 another change in the same block, that goes first.
+
+The class constants of ``ValidatorUpdate`` are labels for reports, which ``Body`` explains.
 """
 
 from __future__ import annotations
@@ -110,8 +112,10 @@ def queue_removal(ctx: TxContext, id_: str) -> bool:
 
 def remove_queued(ctx: TxContext) -> bool:
     """Schedule the first queued removal of a validator; False if there is none or it must wait.
-    Don't call this in an epoch's last block: the new committee can change only from its first block
-    on."""
+
+    Don't call this in an epoch's last block. The next committee has only just been activated there,
+    and no change may be scheduled before its own first block.
+    """
     queue = ctx.get(REMOVALS)
     if queue is None:
         return False

@@ -2,6 +2,10 @@
 
 The transactions are DAY_OPEN, FX_FIX and PRICE_FIX. A *fixing* is the official rate or price of one
 day. Names that end in ``_e4`` hold a value times 10,000, so that it is an integer.
+
+Each ``Body`` class is a transaction type, and the function below it executes that type. The class
+constants (``DEAL``, ``LINE``, ``TRAITS`` and so on) are labels for reports, which ``Body``
+explains.
 """
 
 from __future__ import annotations
@@ -66,7 +70,8 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
         else next_business_day(current.date, ctx.closed)
     )
     if not has_calendar(ctx, expected):
-        remedy = "add that year's to genesis.calendar"  # receipts are hashed, so this text stays
+        # This wording must not change: it goes into a receipt, and receipts are hashed.
+        remedy = "add that year's to genesis.calendar"
         if ctx.rules.added_holidays:
             remedy += ", or send HOLIDAYS_ADD"
         raise Refused(E_CALENDAR, f"the calendar lists no holidays of {expected.year}: {remedy}")

@@ -2,7 +2,8 @@
 
 An index, also called a *group*, has a tuple as its name and sorted ids as its members. For example,
 ``("holders", "PKR")`` lists the accounts that have a balance in PKR. Indexes are derived from the
-entries, and are not hashed.
+state's entries, and are not hashed. An entry's key is a tuple that begins with its *kind*, such as
+(BALANCE, account, asset). An ``Instruction`` is a trade, and a *series* is a security.
 """
 
 from __future__ import annotations
@@ -96,10 +97,11 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
 
 
 def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
-    """Index an id under its lower case, to find new party ids that differ from it only in case.
+    """Indexes a party or account id by its lower-case form, so that the ledger can detect a new
+    party id that differs from an existing id only in case.
 
-    Most ids are left out, to save memory: one in lower case is found by its key, and no new party's
-    id has a slash.
+    To save memory, two sorts of id are left out: one that is already in lower case, which a direct
+    lookup finds, and one with a slash, which a new party's id can't contain.
     """
     if "/" in id_ or id_ == id_.casefold():
         return ()
@@ -107,7 +109,7 @@ def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
 
 
 def is_indexed(value: object) -> bool:
-    """Whether secondary indexes list ``value``; they omit deletions, ended trades and payments."""
+    """Whether indexes list ``value``. They omit deletions, and trades and payments that ended."""
     if type(value) is Instruction:
         return value.status in LIVE
     if type(value) is Payment:
@@ -116,10 +118,11 @@ def is_indexed(value: object) -> bool:
 
 
 class Written:
-    """Looks up uncommitted writes by secondary index, examining each key only once.
+    """Answers index queries for the writes that are not committed yet.
 
-    It relies on an entry's indexes never changing. The exception is "matched", which a trade joins
-    later, so only a committed state can list that.
+    ``changes`` is the caller's dict of writes, which keeps growing. Each query examines only the
+    keys that were added since the last one. That works because an entry's indexes never change.
+    The one exception is "matched", which a trade joins later: query it only on committed state.
     """
 
     __slots__ = ("_changes", "_has_accounts", "_keys", "_searched", "_seen")
@@ -127,8 +130,9 @@ class Written:
     def __init__(self, changes: dict[Key, object]) -> None:
         self._changes: Final = changes
         self._keys: Final[dict[Key, dict[str, Key]]] = {}
-        self._seen = 0
-        self._searched = 0
+        """Index -> member -> the key of the member's entry."""
+        self._seen = 0  # the number of changes that ``members`` has examined
+        self._searched = 0  # the number of changes that ``has_accounts`` has examined
         self._has_accounts = False
 
     def has_accounts(self) -> bool:

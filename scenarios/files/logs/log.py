@@ -3,6 +3,11 @@
 A workload of the kind ``log`` replays the rows. A row with only an amount is a payment. A row with
 a quantity of a *series* (one issue of a bond or metal) is a trade if it also has an amount or
 price, and otherwise a delivery free of payment. ``log_columns.py`` describes the columns.
+
+``options`` holds the user's settings for the file, and collects notes in its ``summary``. If the
+file is ambiguous, ``OptionNeeded`` tells the user which option to add; its message ends in a clause
+such as "if it is clean", which the suggested option completes. ``options.doubt`` raises that error
+for a strictly read file, and otherwise only warns. The ``question_…`` functions may raise it too.
 """
 
 from __future__ import annotations
@@ -98,13 +103,13 @@ class _Reader:
         self._times: Final = ClockTimes(table, options)
         self._assets: Final[dict[tuple[object, ...], tuple[str, str]]] = {}
         self._earlier: Final[dict[str, list[int]]] = {}
-        """For each column of dates, the lines on which its date is before the row is sent."""
+        """Date column -> the lines on which that date is before the day when the row is sent."""
         self.deadline_errors: Final[dict[str, FileError]] = {}
-        """The first error for each text that is no readable deadline."""
+        """Text of an unreadable deadline -> the first error that it caused."""
         self._sides: Final = Sides(table, options)
         refuse_contradictions(table, options, options.currencies[""], "currency", "asset", "unit")
-        # A column of directions that decides nothing counts as unread, so the user is asked about
-        # it.
+        # If the column "side" (the direction of a row) turned out to be unusable, mark it as
+        # unread. ``account_for`` then asks the user about it, like about any other unread column.
         if (
             "side" in table.headers
             and not self._sides.has_sides
@@ -117,7 +122,9 @@ class _Reader:
         self._urgent: Final = urgent_values(table, options)
         word = unknown_word(table.units.get("price", ""), {*PERCENT, "clean", "dirty"})
         self._price_doubt: Final = f'unknown unit "{word}" of the price' if word else ""
-        if not options.metals:  # otherwise the remedy depends on each row's asset
+        """The problem with the unit in the price column's header; empty if there is none."""
+        # In a scenario with metals, the advice depends on the row's asset, so it is given later.
+        if not options.metals:
             self._doubt_price_of_securities()
 
     def _doubt_price_of_securities(self) -> None:
@@ -156,12 +163,15 @@ class _Reader:
             self.deadline_errors.setdefault(record.cells["deadline"].text, error)
             return {}
         if day is None:
-            return {"deadline": _shown(clock)}
+            return {"deadline": _clock_text(clock)}
         self._options.require_near(day, record.line)
-        return {"deadline": _shown(clock), "deadline_date": self._moved(day)}
+        return {"deadline": _clock_text(clock), "deadline_date": self._open_day(day)}
 
     def _when(self, record: Record) -> dict[str, Any]:
-        """A row's time, and its date and settlement date if it has them."""
+        """Returns a row's fields ``time`` and, if the log has them, ``date`` and
+        ``settlement_date``."""
+        # ``stated`` is from the date column, ``due`` from the settlement date column, and ``day``
+        # is the day on which the row is sent.
         cells, times = record.cells, self._times
         stated, due = (
             times.day(cells[key]) if key in cells else None for key in ("date", "settlement_date")
@@ -172,30 +182,30 @@ class _Reader:
         if day and min(stated or day, due or day) < day:
             key = "settlement_date" if due and due < day else "date"
             self._earlier.setdefault(key, []).append(record.line)
-        if day and (moved := self._moved(day)) != day:
+        if day and (moved := self._open_day(day)) != day:
             kind = "weekends" if day.weekday() in self._closed.weekend else "holidays"
             day = moved
             clock = datetime.time()
             self._options.summary.note(f"rows on {kind} are sent as the next {day:%A} begins")
-        when: dict[str, Any] = {"time": _shown(clock)}
+        when: dict[str, Any] = {"time": _clock_text(clock)}
         if day is not None:
             when["date"] = day
             # A row that is sent in the evening may state the next business day as its date.
             due = due or (stated if times.had_date else None)
             if due and due > day:
-                when["settlement_date"] = self._moved(due)
+                when["settlement_date"] = self._open_day(due)
                 if when["settlement_date"] != due:
                     self._options.summary.note("settlement dates on closed days are moved forward")
         return when
 
-    def _moved(self, day: datetime.date) -> datetime.date:
-        """The day to which the option ``weekends`` moves ``day``, or else that day itself."""
+    def _open_day(self, day: datetime.date) -> datetime.date:
+        """Moves a closed day to the next business day, if the option ``weekends`` asks for that."""
         if not self._options.weekends or is_business_day(day, self._closed):
             return day
         return next_business_day(day, self._closed)
 
     def _what(self, record: Record) -> dict[str, Any]:
-        """A row's amount, quantity and price."""
+        """Returns a row's fields for its amount, quantity and price, as far as it has them."""
         table, options, cells = self._table, self._options, record.cells
         series, code = self._asset(record)
         if "quantity" not in cells:
@@ -268,7 +278,7 @@ class _Reader:
         face = parse_amount(what["quantity"], self._options.decimals)
         if cash.asset != currency or "quantity" in self._options.units:
             return
-        if cash.minor > 5 * face.minor > 0:
+        if cash.minor > 5 * face.minor > 0:  # no bond costs five times its face value
             # Suggest the power of ten that is nearest to the ratio of cost to quantity.
             scale = 10 ** (Decimal(3 * cash.minor) / face.minor).adjusted()
             text = (
@@ -316,7 +326,8 @@ class _Reader:
             summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
         for key, lines in self._earlier.items():
             text = f'"{headers.get(key, key)}" is before the day on which the row is sent'
-            # A night's rows may belong to the business day before, but no money can settle then.
+            # Rows sent at night often carry the previous business date, which deserves only a note.
+            # But a settlement date in the past can't be met, so that gets a warning.
             report = summary.warn if key == "settlement_date" else summary.note
             report(f"{text}, and has no effect, on line {listed(lines)}")
         kinds = Counter(map(_kind, rows))
@@ -343,7 +354,7 @@ class _Reader:
             summary.note(f"the cash of {trades} with a price is computed, and is not in the total")
 
 
-def _shown(clock: datetime.time) -> str:
+def _clock_text(clock: datetime.time) -> str:
     return clock.isoformat().rstrip("0") if clock.microsecond else clock.isoformat()
 
 

@@ -1,7 +1,11 @@
 """Adds up groups of a table's rows, to find the rows that equal a sum and so may be totals.
 
 ``totals.py`` and ``double_counting.py`` use it, so that a total in a data file isn't read as one
-more payment or balance. A *record* is a genuine row of data, as opposed to a total.
+more payment or balance. For example, of rows with 10, 20 and 30, the third may be a subtotal. That
+may also be a coincidence, so the row must look different from the others too, as by an empty cell.
+
+A ``Record`` is any parsed row, and is identified by its line number. A *data row* is a genuine
+entry, as opposed to a total.
 """
 
 from __future__ import annotations
@@ -23,25 +27,31 @@ from scenarios.files.records import NIL, Record, Table
 
 SUM: Final = r"(sub[ -]?|grand )?totals?|sum|summe|gesamt|insgesamt|totale|totaal"
 LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({SUM}|average|mean|cut.off)(?![\w/]|-\w)")
+"""Matches a word that marks a summary row."""
 _MAX_PASSES: Final = 5
-"""The limit on searches for subtotals; each one rules out the coincidences of the one before."""
+"""The maximum number of searches for subtotals. Each treats the false matches of the previous
+search as data rows."""
 _Value = Callable[[Record], Decimal | None]
 
 
 class Sums:
-    """The sums of groups of rows, between ``bounds``: the lines of headings and totals."""
+    """The sums of groups of consecutive ``rows``. ``bounds`` are the line numbers of headings and
+    known totals, which separate the groups. ``value`` reads a row's amount."""
 
     def __init__(self, rows: list[Record], bounds: list[int], value: _Value) -> None:
         self._rows, self._lines = rows, [row.line for row in rows]
         self._ends, self.value = sorted(bounds), value
         values = list(map(value, rows))
         self.is_known: Final = None not in values
+        """Whether all amounts are readable."""
         self._values = [amount or Decimal(0) for amount in values]
         self._sums = list(accumulate(self._values, initial=Decimal(0)))
         """Entry n is the sum of the first n rows."""
         self._bounds = sorted({0, len(rows), *(bisect(self._lines, line) for line in bounds)})
+        """The indexes in ``rows`` at which a group begins or ends."""
         self._by_sum = {self._sums[index]: index for index in self._bounds}
         self._by_cell: dict[str, Decimal] | None = None
+        """Text of a cell -> the sum of the rows that have such a cell; computed on first use."""
 
     def closes_group(self, record: Record) -> bool:
         """Whether a row is the last before a heading, a total or the end of the table."""
@@ -52,14 +62,15 @@ class Sums:
         return not rows or bool(ends and ends < rows)
 
     def _group(self, record: Record) -> list[int]:
-        """The start and end of the adjacent rows that add up to a total; empty if none do."""
+        """Returns the [start, end] indexes of the rows, directly above or below ``record``, that
+        add up to its amount; an empty list if there are none."""
         here, total = bisect(self._lines, record.line), self.value(record) or 0
         ends = (self._by_sum.get(self._sums[here] + change) for change in (-total, total))
         return next((sorted((here, end)) for end in ends if end is not None), [])
 
     def included(self, totals: Iterable[Record]) -> set[int]:
-        """The lines that ``totals`` include. A total without an exact group includes the rows above
-        it or, at the top, all rows."""
+        """Returns the lines of the rows that ``totals`` sum up. A total that matches no group
+        exactly is taken to cover all rows above it, or the whole table if it stands at the top."""
         included = bytearray(len(self._rows))
         for total in totals:
             start, end = self._group(total) or (0, bisect(self._lines, total.line) or len(included))
@@ -69,7 +80,8 @@ class Sums:
     def subtotals(
         self, verified: set[int], options: Reading, passes: int = _MAX_PASSES
     ) -> list[int]:
-        """The lines that may be totals in any language. The ``verified`` lines are records."""
+        """Returns the lines that may be subtotals, judging by amounts and not by words such as
+        "total". The ``verified`` lines are known to be data rows."""
         if "time" in self._rows[0].cells:
             return []
         sizes = self._group_sizes(verified)
@@ -78,11 +90,12 @@ class Sums:
             return self.subtotals(verified | coincidences, options, passes - 1)
         return lines if any(sizes[line] > 1 for line in lines) else []
 
-    def _group_sizes(self, records: set[int]) -> dict[int, int]:
-        """Map each line that equals the sum of the rows above it, back to a bound or to another
-        such line, to the number of these rows. Lines in ``records`` are never sums."""
+    def _group_sizes(self, data_lines: set[int]) -> dict[int, int]:
+        """Finds the rows whose amount is the sum of the rows directly above, back to a bound or to
+        the previous such row. Returns line -> the number of rows summed. Skips ``data_lines``."""
         # ``sums`` are running totals without the subtotals, and ``starts`` the indexes in it at
-        # which a group may begin. ``repeats`` has the rows that equal just one other row.
+        # which a group may begin. ``repeats`` has the (index, line) of rows that "sum" only one
+        # row.
         sums, starts, bounds = [Decimal(0)], list[int](), set(self._bounds)
         sizes, repeats = dict[int, int](), list[tuple[int, int]]()
         for index, (line, value) in enumerate(zip(self._lines, self._values, strict=True)):
@@ -90,27 +103,31 @@ class Sums:
             if index in bounds or self._lines[index - 1] in sizes:
                 starts.append(end)
             near = bisect_left(starts, sums[end] - value, key=sums.__getitem__)
-            for start in () if line in records else starts[max(0, near - 1) : near + 1]:
+            for start in () if line in data_lines else starts[max(0, near - 1) : near + 1]:
                 if agrees(value, sums[end] - sums[start], end - start):
                     sizes[line] = end - start
             size = sizes.get(line, 0)
-            if size < 2:  # a row that repeats one other row is a record if a later sum includes it
+            # A row that merely repeats one other row may be data, so it stays in the running total.
+            if size < 2:
                 sums.append(sums[end] + value)
                 repeats += [(end, line)] * size
+            # A real subtotal that includes such rows proves that they were data.
             while size > 1 and repeats and repeats[-1][0] >= end - size:
                 del sizes[repeats.pop()[1]]
         return sizes
 
     def rows_of(self, record: Record) -> int:
-        """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none.
+        """Returns the number of rows in a group that adds up to ``record``'s amount, or else 0.
 
-        A group that is selected by a cell, as for "Total USD", always gives 2.
+        The group may also be all rows with a certain cell, as for "Total USD". Those aren't
+        counted: the result is 2, meaning several.
         """
         if not (total := self.value(record)):
             return 0
         if group := self._group(record):
             return max(1, group[1] - group[0])
-        for expected, count in self.nearest(record):  # a spreadsheet adds floats
+        # Allow for a tiny error, because a spreadsheet adds floating-point numbers.
+        for expected, count in self.nearest(record):
             if abs(total - expected) <= min(abs(total).scaleb(-12), Decimal("0.005")):
                 return count
         if self._by_cell is None:  # "Total USD" adds the rows with that cell
@@ -121,7 +138,7 @@ class Sums:
         named = (
             LABEL.sub("", words(cell)).strip() for cell in record.row if not written(str(cell))
         )
-        return 2 * any(label and self._by_cell.get(label) == total for label in named)
+        return 2 if any(label and self._by_cell.get(label) == total for label in named) else 0
 
     def nearest(self, record: Record) -> list[tuple[Decimal, int]]:
         """(sum, row count) of the group of rows next to a total row, and of the whole table."""
@@ -131,7 +148,8 @@ class Sums:
         return [(self._sums[last] - self._sums[first], last - first) for first, last in spans]
 
     def difference(self, record: Record) -> tuple[Decimal, Decimal, int]:
-        """A non-zero total, and the sum and row count of the group that is closest in ratio."""
+        """Returns (``record``'s amount, sum, row count) for the group in ``nearest`` whose sum is
+        relatively closest to that amount, which must not be zero."""
         total = self.value(record) or Decimal(0)
         groups = self.nearest(record)
         return total, *min(
@@ -159,15 +177,18 @@ def mismatch(total: Decimal, expected: Decimal) -> str:
 def possible_sums(
     rows: list[Record], skipped: list[Record], bounds: list[int], value: _Value
 ) -> list[Sums]:
-    """The sums of ``rows`` without and with the ``skipped`` ones, which a total may include."""
+    """Returns the ``Sums`` of ``rows`` and, if some rows were ``skipped``, a second one with those.
+    A total in the file may or may not include the rows that the reader skips."""
     with_skipped = [sorted((*rows, *skipped), key=lambda row: row.line)] if skipped else []
     return [Sums(selection, bounds, value) for selection in (rows, *with_skipped)]
 
 
 def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Reading) -> list[int]:
-    """The ``lines`` whose rows look unlike the other records: they have an empty cell, or an
-    unknown text that could be a label, which occurs mainly on ``lines``. Lines that an option
-    decides are left out."""
+    """Returns those of the candidate ``lines`` that look different from the other rows.
+
+    Such a row has an empty cell in a column where mainly candidates do, or an unknown text (perhaps
+    a label) that mainly candidates have. Lines that the user's options already decide are left out.
+    """
     if not lines:
         return []
     width = next(len(row.row) for row in rows if row.line not in lines)
@@ -175,7 +196,9 @@ def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Read
     def filled(row: Record) -> set[tuple[int, str]]:
         return {(index, text) for index, text in enumerate(map(str, row.row[:width])) if text}
 
-    # Gaps are counted by subtraction, so that one very long row doesn't make all rows expensive.
+    # ``excess`` counts each (column, text) as +1 in a candidate and -1 in any other row, and
+    # ``gap_excess`` does that for each column's empty cells. It starts as if all cells were empty
+    # and subtracts the filled ones, so that one very long row doesn't make all rows expensive.
     excess = Counter[tuple[int, str]]()
     gap_excess = [sum(1 if row.line in lines else -1 for row in rows)] * width
     for row in rows:

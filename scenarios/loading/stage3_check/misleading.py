@@ -1,8 +1,12 @@
 """Reports the amounts and prices that a user probably meant in another unit.
 
-Other modules describe each such value in a sentence, called a *doubt*. This one decides whether the
-loader refuses the value or only warns. That depends on the *schema* (version of the format) of the
-file that states it, so an older file can still serve as the base that a newer one extends.
+Other modules describe each such value in a sentence, called a *doubt*. For example, "100 BOND"
+could mean 100 bonds or a face value of 100. This module decides whether the loader refuses the
+value or only warns. From version 5 of the file format (the *schema*) on, such an amount is an
+error; the flag for that is ``meanings.explicit_amounts``.
+
+A scenario file can extend a *base* file. Each value is judged by the schema of the file that states
+it, so an older file can still serve as the base of a newer one.
 """
 
 from __future__ import annotations
@@ -18,7 +22,8 @@ from scenarios.tables.meanings import Meanings
 from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
 
 Origin = Callable[[str], Source | None]
-"""Gives the file that states the value at a path; None for an override."""
+"""Gives the file that states the value at a field path; None if an override, such as --set,
+does."""
 
 
 def judge_amounts(
@@ -41,8 +46,10 @@ def judge_amounts(
 
 
 def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> list[str]:
-    """At most one warning for the debt prices in a scenario that are far from 100. The arrays whose
-    paths are in ``imported`` came from data files, whose readers have checked them."""
+    """Warns of bond prices that are far from 100, since prices are per 100 of face value. Returns
+    at most one warning. ``imported`` has the paths of arrays from data files, which are already
+    checked.
+    """
     units = RawGenesis(document).series_units()
     warnings = []
     for path, table, keys in _priced_tables(document, imported, units):
@@ -59,7 +66,8 @@ def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> 
 def _priced_tables(
     document: Raw, imported: tuple[str, ...], units: Mapping[str, str]
 ) -> Iterator[tuple[str, Raw, Sequence[str]]]:
-    """Yield each table of a valid document that may have prices per 100: path, table and keys."""
+    """Yields (field path, table, keys that may hold a price per 100) for the tables of a valid
+    document. ``units`` maps each series to its unit, which tells commodities from bonds."""
     for index, series in enumerate(tables(document.get("genesis", {}), "series")):
         yield f"genesis.series[{index}].tax", series.get("tax", {}), ["issue_price"]
         if units.get(str(series.get("id"))) not in COMMODITY_UNITS:
@@ -75,7 +83,7 @@ def _priced_tables(
                 continue
             for number, row in enumerate(tables(workload, field)):
                 place = f"{path}.{field}[{number}]"
-                if "issue" in row:
+                if "issue" in row:  # an amount such as "100.00 USD BOND", which ends in its series
                     if units.get(row["issue"].rpartition(" ")[2]) not in COMMODITY_UNITS:
                         yield place, row, ["price"]
                 elif field == "steps":

@@ -33,48 +33,52 @@ MIDNIGHT: Final = "00:00"
 
 def document_timetable(document: Raw) -> Timetable | None:
     """The document's timetable; None if its calendar is invalid."""
-    # The times at which days open may themselves be written as dates. So a first pass finds only
-    # the business days, and a second converts those dates as if all days had the same length.
+    # The timetable depends on when days open, and those times may themselves be written as dates,
+    # which need a timetable. Two passes break this cycle. The first takes every date as time 0, and
+    # learns only which days are business days. The second converts the dates with a provisional
+    # timetable in which all those days have the same length.
     dates = _read_timetable(document, lambda _: 0)
     if dates is None:
         return None
-    regular = type(dates)(dates.first, dates.closed, dates.day_us)
-    return _read_timetable(document, regular.time_of)
+    provisional = type(dates)(dates.first, dates.closed, dates.day_us)
+    return _read_timetable(document, provisional.time_of)
 
 
 def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) -> Timetable | None:
-    """Convert only the parts of a document that determine its timetable."""
+    """Builds a timetable from only those parts of the document that determine it; None if they are
+    invalid. ``time_of`` converts a date in them to the simulator's microseconds."""
 
-    def plain(unit: str, value: Any, _path: str) -> Any:
-        """Replace a date by a duration, and an invalid one by "0s"."""
-        with suppress(UnitError):  # the conversion of the whole document reports it
-            return (
-                f"{time_of(moment)}us"
-                if unit == "time" and (moment := parse_moment(value, opening=MIDNIGHT))
-                else value
-            )
+    def date_to_duration(unit: str, value: Any, _path: str) -> Any:
+        """The converter's hook for each value: replaces a date by the time since the run began."""
+        # An invalid date becomes "0s" here. It is reported when the whole document is converted.
+        with suppress(UnitError):
+            if unit == "time" and (moment := parse_moment(value, opening=MIDNIGHT)):
+                return f"{time_of(moment)}us"
+            return value
         return "0s"
 
     genesis = document.get("genesis", {})
     if isinstance(genesis, dict):
-        dated = ("include", "calendar", "weekend", "fx")
-        genesis = {key: genesis[key] for key in dated if key in genesis}
+        calendar_keys = ("include", "calendar", "weekend", "fx")
+        genesis = {key: genesis[key] for key in calendar_keys if key in genesis}
     steps = [
         step for _, step in placed_steps(document) if step.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")
     ]
-    openers = (
+    day_workloads = (
         load for load in tables(document, "workload") if load.get("kind") in ("days", "market")
     )
-    # A minimal scenario with only those parts.
-    part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
-    part["schema"] = Meanings.of(document).version
-    given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
-    part["calendar"] = (
+    # Build a minimal scenario from the calendar, and from the workloads and steps that open days.
+    minimal = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
+    minimal["schema"] = Meanings.of(document).version
+    # Opening hours don't affect the timetable. They are replaced, so that a mistake in them can't
+    # make this conversion fail.
+    given = document.get("calendar", {})
+    minimal["calendar"] = (
         given | {"hours": default_times.ALL_DAY} if isinstance(given, dict) else given
     )
-    part["workload"] = [*openers, {"kind": "script", "steps": steps}]
-    converter = Converter({Workload: WORKLOADS}, plain)
-    scenario = converter.struct(Scenario, part)
+    minimal["workload"] = [*day_workloads, {"kind": "script", "steps": steps}]
+    converter = Converter({Workload: WORKLOADS}, date_to_duration)
+    scenario = converter.struct(Scenario, minimal)
     calendar = scenario.genesis.calendar
     if isinstance(calendar, str) and calendar not in shipped_calendars():
         return None

@@ -1,7 +1,10 @@
 """Writes a loaded scenario back as TOML, which loads as an equal scenario.
 
 ``resolved_toml`` states every value, and ``brief_toml`` omits defaults. Some defaults depend on the
-version of the file format, whose effects are the flags in ``scenario.meanings``.
+version of the file format (the *schema*), whose effects are the flags in ``scenario.meanings``.
+
+A loaded scenario holds amounts in minor units, such as cents. A file mostly has major units
+("1.63 USDC"), so amounts are converted on the way out. A *series* is a security, such as a bond.
 """
 
 from __future__ import annotations
@@ -34,21 +37,24 @@ from scenarios.workload.script import Script
 def resolved_toml(scenario: Scenario) -> str:
     """TOML with every default written out; it loads as an equal scenario."""
     document = written(scenario)
+    # A few assets are named like a currency but written in minor units (see ``minor_units``).
     to_minor(document, minor_codes(document.get("genesis")))
     return to_toml(document)
 
 
 def brief_toml(scenario: Scenario) -> str:
-    """TOML without defaults, except the format, seed and rules version, which later releases must
-    not choose. It loads as an equal scenario that states its rules version."""
+    """Returns TOML without default values. The schema, the seed and the version of the ledger's
+    rules are always written, so that a later release with other defaults loads the same
+    scenario."""
     document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
     genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
     document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
-    # Validators get the scenario's cities in turn, so a city that fits that rotation is omitted.
+    # The loader assigns the scenario's cities to validators in turn. Omit each city that a
+    # validator would get that way.
     rotation = cycle(scenario.cities or [DEFAULT_NODE_CITY])
     for table, validator in zip(document["validators"], scenario.validators, strict=True):
         if scenario.meanings.stated_cities and not scenario.cities:
-            break  # ``written`` has kept exactly the stated cities.
+            break  # ``written`` has already omitted the cities that the user didn't state.
         table["city"] = validator.city
         if validator.city == next(rotation):
             del table["city"]
@@ -56,7 +62,8 @@ def brief_toml(scenario: Scenario) -> str:
         document["validators"] = len(scenario.validators)
     elif not has_assets(scenario):
         document["validators"] = tuple(document["validators"])  # on one line
-    if scenario.meanings.real_clock:  # This format's defaults differ from those of the structs.
+    # From schema 6 on, an omitted day length or start doesn't load as the struct's default.
+    if scenario.meanings.real_clock:
         document.setdefault("calendar", {})["day"] = show_duration(scenario.calendar.day)
         for table, workload in zip(document.get("workload", ()), scenario.workload, strict=True):
             if isinstance(workload, Days | Coupons | Commodity | Market):
@@ -70,8 +77,8 @@ def brief_toml(scenario: Scenario) -> str:
 
 
 def written(scenario: Scenario, *, brief: bool = False) -> Raw:
-    """Convert a loaded scenario back to a TOML document, with token amounts in major units. If its
-    schema requires that, so are the amounts of series."""
+    """Converts a loaded scenario back to a TOML document. Amounts of tokens are written in major
+    units. So are amounts of series, from schema 5 on, which refuses "100 BOND" as ambiguous."""
     decimals = decimals_of(scenario)
     amounts = None
     if scenario.meanings.explicit_amounts:
@@ -86,18 +93,21 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     # With opening hours, workloads get other default times, so all their fields are written.
     if brief and scenario.calendar.hours and scenario.workload:
         document["workload"] = [to_document(load, money=money) for load in scenario.workload]
-    if scenario.meanings.stated_cities:  # A default city must not become a stated one.
+    # From schema 4 on, it matters whether the user stated a city, so default cities are omitted.
+    if scenario.meanings.stated_cities:
         nodes = (*document["validators"], *document.get("observers", ()))
         for table, node in zip(nodes, (*scenario.validators, *scenario.observers), strict=True):
             table["city"] = node.city
             if node.city is DEFAULT_NODE_CITY:
                 del table["city"]
-    if scenario.meanings.holder_accounts:  # A generated party must not gain an account.
+    # From schema 6 on, loading gives each holder an account, unless its balance is "none".
+    if scenario.meanings.holder_accounts:
         without_account = holders_without_account(merged(scenario))
         for party in tables(document, "genesis", "parties"):
             if party["id"] in without_account:
                 party["balance"] = "none"
-    if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
+    # A replayable schedule of events has hundreds of steps: write each on one line, briefly.
+    if scenario.schedule is not None:
         steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
         document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
     for _, step in placed_steps(document) if money else ():

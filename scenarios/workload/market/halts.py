@@ -1,9 +1,12 @@
 """Generates random halts of trading for the ``market`` workload, a fuzzer for the ledger.
 
 Two authorities halt one series (a bond or a commodity) while deals in it are under way. A ``Lot``
-is an amount of a series in a trader's account. ``cycle`` is a cursor in the plan's rounds: ``send``
-plans a transaction, ``wrong`` sometimes plans invalid ones, and ``branch`` starts a parallel
-cursor.
+is an amount of a series in a trader's account.
+
+The workload plans its transactions in numbered rounds, and a ``Cycle`` is a cursor in them. Its
+``send`` plans a transaction (sender, body, co-signer), and ``wrong`` sometimes plans invalid ones.
+``wait`` skips rounds, and ``branch`` copies the cursor, for deals that run in parallel.
+``FEATURES`` registers this generator with the workload.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ def halts(cycle: Cycle) -> None:
 
 
 def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
-    """Plan deals in ``lot``, a halt that interrupts them, more deals, and mostly a resumption."""
+    """Plan deals in ``lot``, a halt that interrupts them, more deals, and usually a resumption."""
     plan, series = cycle.plan, lot.series.id
     # The central bank, the ministry of finance and the licensor, as far as they exist.
     authorities = [id_ for id_ in map(plan.participants.first, ("sbp", "mof", "pvara")) if id_]
@@ -49,7 +52,7 @@ def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
 
 
 def _begin_deals(cycle: Cycle, lot: Lot) -> None:
-    """Begin two random deals of one unit each. A halt stops every kind except a seizure."""
+    """Begin two random deals of one unit each. During a halt, only the seizure should succeed."""
     unit = Lot(lot.holder, lot.series, lot.series.denomination)
     for _ in range(2):
         branch = cycle.branch()

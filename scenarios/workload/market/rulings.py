@@ -1,12 +1,18 @@
 """Generates the orders of authorities: freezes, forced transfers, bars and pauses.
 
-These are random deals of the ``market`` workload, a fuzzer for the ledger. The authorities are the
-central bank (``sbp``), the ministry of finance (``mof``) and the licensor of exchanges (``pvara``).
-A *bar* excludes one party from business, and a *pause* stops the whole ledger's business.
+The ``market`` workload is a fuzzer for the ledger. It plans random sequences of related
+transactions, in numbered rounds, and this module supplies some of those sequences. The authorities
+are the central bank (``sbp``), the ministry of finance (``mof``) and the licensor of exchanges
+(``pvara``). A *bar* excludes one party from business, and a *pause* stops all business.
 
-``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
-any co-signers last, and ``wrong`` sometimes plans invalid ones. A ``Lot`` is an amount of a series
-in a trader's account.
+A ``Cycle`` is a cursor in the rounds. Its methods take a sender, a transaction and any co-signers:
+
+- ``add`` plans the transaction in the current round, and ``put`` may add a corrupted copy;
+- ``send`` is like ``put``, and then moves to the next round, as ``wait`` does;
+- ``wrong`` plans a random subset of some invalid transactions, which the ledger should refuse;
+- ``wrong_first`` also moves on, so that the invalid ones precede the valid one.
+
+A ``Lot`` is an amount of one security (a *series*) in a trader's account.
 """
 
 from __future__ import annotations
@@ -63,9 +69,9 @@ def seize(cycle: Cycle, source: str, amount: tx.Money, order: str) -> None:
     wrong = [replace(body, target=source), replace(body, source=UNKNOWN), replace(body, order="")]
     cycle.wrong(participants.pvara, [*wrong, replace(body, amount=_odd(amount))], participants.sbp)
     if plan.one_in(3):  # by way of another account
-        stop = plan.pick(plan.trader(receiver).cash, participants.treasury or receiver.cash)
-        cycle.send(participants.pvara, replace(body, target=stop), participants.sbp)
-        body = replace(body, source=stop)
+        via = plan.pick(plan.trader(receiver).cash, participants.treasury or receiver.cash)
+        cycle.send(participants.pvara, replace(body, target=via), participants.sbp)
+        body = replace(body, source=via)
     cycle.send(participants.pvara, body, participants.sbp, affects=(receiver,))
 
 
@@ -88,7 +94,7 @@ def freezes(cycle: Cycle) -> None:
 
 
 def _freeze_cash(cycle: Cycle) -> None:
-    """Plan a freeze of part of a new account's cash, and attempts to use more than the rest."""
+    """Plan a freeze of part of a new account's cash, and attempts to spend some of that part."""
     plan = cycle.plan
     free, frozen = (plan.stream.between(1, MAX_PAYMENT) for _ in range(2))
     owner = funded_account(cycle, plan.trader(), free + frozen)
@@ -105,7 +111,7 @@ def _freeze_cash(cycle: Cycle) -> None:
 def freeze_lot(cycle: Cycle, lot: Lot) -> None:
     """Plan a freeze or seizure of a holder's securities, perhaps while a trade reserves some."""
     plan, account, unit = cycle.plan, lot.holder.securities, lot.series.denomination
-    # Take over the holder's whole balance, so that no other deal plans with it.
+    # Reserve the holder's whole balance, so that no other sequence plans to spend it.
     held = lot.amount + plan.participants.unspent.pop((account, lot.series.id), 0)
     deal = Trade(cycle, lot) if plan.one_in(2) else None
     if deal:
@@ -126,7 +132,7 @@ def freeze_lot(cycle: Cycle, lot: Lot) -> None:
 
 
 def sanctions(cycle: Cycle) -> None:
-    """Plan that a trader is barred, frozen or suspended, tries to trade, and is then released."""
+    """Plan a bar, freeze or suspension of a trader, its attempts to trade, and its release."""
     plan, participants = cycle.plan, cycle.plan.participants
     trader = plan.trader()
     impose, lift = obstacle(plan, trader)
@@ -176,7 +182,7 @@ def pauses(cycle: Cycle) -> None:
     authorities = [
         id_ for role in ("sbp", "mof", "pvara") if (id_ := plan.participants.first(role))
     ]
-    # A plan has at most one pause, which takes three rounds.
+    # A plan has at most one pause, which takes three rounds. ``claim`` succeeds only once.
     if len(authorities) < 2 or cycle.round + 3 > len(plan.rounds) or not plan.claim("pause"):
         return
     # If the plan is long enough, wait until the first day is over.
@@ -187,7 +193,9 @@ def pauses(cycle: Cycle) -> None:
     cycle.wait()
     cycle.wrong(cosigner, [tx.Pause()], sender)
     cycle.wrong(sender, [tx.Unpause()])
-    if plan.participants.traders and cycle.misses():  # policy decides whether a pause stops it
+    # Sometimes try a seizure, which the ledger's policy may allow during a pause. ``branch`` copies
+    # the cursor, so that these attempts don't prolong the pause.
+    if plan.participants.traders and cycle.misses():
         seize(cycle.branch(), plan.trader().cash, cycle.cash(1), plan.name("order"))
     if plan.participants.traders:
         trader = plan.trader()

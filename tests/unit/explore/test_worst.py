@@ -134,7 +134,7 @@ def test_ctrl_c_while_shrinking_keeps_the_attacks(
     def interrupt(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(worst_attacks, "_shrunk", interrupt)
+    monkeypatch.setattr(worst_attacks, "_shrink", interrupt)
     found = search(chainsim, "finality_p50", *DELAYS, "--seeds", "1", code=130)
     [attack] = found["worst"]["attacks"]
     assert not attack["shrunk"]

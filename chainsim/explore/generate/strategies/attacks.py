@@ -6,8 +6,10 @@ an *attack* has only faults of a few validators' own machines and links, and the
 tolerate losing those attackers for good (the *fault budget*). It leaves the rest of the scenario,
 seed included, as it is.
 
-A fault is *sustained* if it lasts for the whole workload. In a long scenario, faults are instead
-moved to its *business*, the moments at which something is planned.
+The search is evolutionary: ``fresh`` draws a new attack, and ``varied`` mutates a good one. A
+*method* is a kind of fault or a Byzantine behaviour. A fault is *sustained* if it lasts for the
+whole workload. A long scenario is mostly idle, so there faults are instead *aimed* at its
+*business*, the moments at which transactions are planned. Probabilities are in parts per million.
 """
 
 from __future__ import annotations
@@ -45,14 +47,16 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE, OUTSIDER, CHANGE_VIEW)
-"""Fault kinds that change the validator set or the parties, or that no attacker chooses."""
+"""The fault kinds that attacks never use: they change the validator set or the parties, or aren't
+something that an attacker can choose to do."""
 MAX_FAULTS: Final = 4
 OVERRUN: Final = 6
 """A sustained fault outlasts the workload by this many time-outs."""
 START_US: Final = 10_000
-"""The start of a sustained fault; a round number, which shrinking leaves alone."""
+"""The start of a sustained fault. It is a round number, so that the later simplification of an
+attack has no reason to change it."""
 STEP: Final = 1_000
-"""Tuned values are multiples of this: milliseconds, or thousandths."""
+"""Mutated values are rounded to multiples of this: whole milliseconds, or thousandths."""
 LIMITS: Final = {"probability": PPM, "factor": 1_000 * PPM}
 """The largest value to which a mutation may scale a number, by its unit. Times are limited by the
 scenario's duration."""
@@ -88,6 +92,7 @@ class Attacks:
         """``attackers`` are the ids of the validators that attack, or only their number."""
         self.base: Final = base
         self._cast: Final = cast_of(base)
+        """The scenario's validators, protocol and time scales."""
         self._model: Final = admitted(model, self._cast.protocol)
         self.named: Final = () if isinstance(attackers, int) else attackers
         self.count: Final = attackers if isinstance(attackers, int) else len(attackers)
@@ -118,8 +123,10 @@ class Attacks:
         team: tuple[str, ...] = ()
         for id_ in self.named or dict.fromkeys((*preferred, *self._cast.ids)):
             if len(team) < min(self.count, self._cast.f):
-                lost = with_faults(self.base, [Crash(nodes=(*team, id_), at=1)])
-                if lost.faults != self.base.faults:  # the budget has accepted their loss
+                # ``with_faults`` drops a fault that exceeds the budget. So test the team by trying
+                # to add a crash of all its members.
+                crashed = with_faults(self.base, [Crash(nodes=(*team, id_), at=1)])
+                if crashed.faults != self.base.faults:
                     team += (id_,)
         return team
 
@@ -150,10 +157,11 @@ class Attacks:
         else:
             drawn = [draw_clock(draw, method)] if method in CLOCKS else draw_faults(draw, method)
             drawn = self.business.aimed(drawn, stream) if self.business else drawn
-            faults = [_aimed(fault, actors, stream, plain=plain) for fault in drawn]
+            faults = [_retarget(fault, actors, stream, plain=plain) for fault in drawn]
             if faults[0] and (plain or stream.chance(PPM // 2)):
                 faults[0] = self._sustained(faults[0])
-                # Elections replace a faulty leader in idle time, before any request waits for it.
+                # A protocol with elections would replace a permanently faulty leader while it is
+                # idle, which harms no request. So start the fault at a moment of business.
                 if self.business and self._cast.protocol.elects and faults[0] is not None:
                     faults[:1] = self.business.aimed([faults[0]], stream)
         return Attack(team, tuple(filter(None, faults)))
@@ -163,13 +171,15 @@ class Attacks:
         team, faults = attack.attackers, list(attack.faults)
         fault = faults.pop(index := stream.below(len(faults)))
         new: tuple[Fault | None, ...]
-        # The cases are: other attackers; add the donor's faults; add a new fault; draw this fault
-        # again; make it last or recur; move it to other business; and otherwise scale one number.
+        # 0: other attackers. 1, 2: add the donor's faults. 3: add a new fault. 4: draw this fault
+        # again. 5: make it last or recur. 6, 7: move it to other business. Else: scale one number.
         match stream.below(12):
             case 0:
-                return _moved(attack, self.team(tuple(stream.sample(self._cast.ids, len(team)))))
+                return _with_team(
+                    attack, self.team(tuple(stream.sample(self._cast.ids, len(team))))
+                )
             case 1 | 2:
-                new = (fault, *_moved(donor, team).faults)
+                new = (fault, *_with_team(donor, team).faults)
             case 3:
                 new = self.fresh(stream.pick(self.methods), team, stream, plain=False).faults
                 new = (fault, *new)
@@ -209,7 +219,7 @@ class Attacks:
     def _tuned(self, fault: Fault, stream: Stream) -> Fault | None:
         """Scale one number of a fault, usually upwards, or set it to just below a time-out."""
         sustained = {"at": START_US, "for_": self._end_us - START_US, "until": self._end_us}
-        # The times of a sustained fault stay. A scaled start would miss the business.
+        # Don't touch the times that make a fault sustained, nor a start that is aimed at business.
         quantities = [
             (name, unit, value)
             for name, unit, value in _quantities(fault)
@@ -245,11 +255,13 @@ def _quantities(fault: Fault) -> Iterator[tuple[str, str, int | None]]:
                         yield field.name, unit, value
 
 
-def _aimed(fault: Fault, actors: tuple[str, ...], stream: Stream, *, plain: bool) -> Fault | None:
+def _retarget(
+    fault: Fault, actors: tuple[str, ...], stream: Stream, *, plain: bool
+) -> Fault | None:
     """Retarget a fault at ``actors``; with ``plain``, at all their outgoing links."""
     if isinstance(fault, NodeFault):
-        one = len(actors) == 1
-        return replace(fault, node=actors[0] if one else None, nodes=() if one else actors)
+        is_one = len(actors) == 1
+        return replace(fault, node=actors[0] if is_one else None, nodes=() if is_one else actors)
     if not isinstance(fault, LineFault):
         return changed_fault(fault, {"groups": (actors,), "bridge": ()})
     peers = () if plain else tuple(id_ for id_ in several(fault.to) if id_ not in actors)
@@ -257,7 +269,7 @@ def _aimed(fault: Fault, actors: tuple[str, ...], stream: Stream, *, plain: bool
     return replace(fault, from_=actors if sends else peers, to=peers if sends else actors)
 
 
-def _moved(attack: Attack, team: tuple[str, ...]) -> Attack:
+def _with_team(attack: Attack, team: tuple[str, ...]) -> Attack:
     """Return the attack with the validators in ``team`` swapped in for its present attackers."""
     leaving = [id_ for id_ in attack.attackers if id_ not in team]
     joining = [id_ for id_ in team if id_ not in attack.attackers]

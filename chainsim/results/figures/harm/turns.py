@@ -1,10 +1,11 @@
 """Finds the waits that are artefacts of the simulator, so that ``held_up`` can ignore them.
 
-The simulator's *dispatcher* sends planned transactions (*steps*) in their planned order. A step
-therefore waits its *turn* behind that of an absent party, until ``clients.patience`` has passed. A
-real bank would not notice the absence, and would pay at once. Such a wait doesn't count as held up,
-and neither does that of a payment which the step funds. What the absent party itself could not send
-does count.
+The simulator's *dispatcher* sends planned transactions (*steps*) in their planned order. Suppose
+that bank A is down. The dispatcher then holds back bank B's later step until it gives up on A,
+after ``clients.patience``. B has waited for its *turn*, but a real bank would have paid at once.
+
+So B's wait doesn't count as harm of the fault, and neither does that of a payment which B's step
+funds. What A itself could not send does count. ``Spans`` is a set of time intervals.
 """
 
 from __future__ import annotations
@@ -28,7 +29,8 @@ at which that request is due."""
 
 
 class Hold(NamedTuple):
-    """The time for which the dispatcher kept a step from its client."""
+    """A period in which the dispatcher held a step back: from its planned time until it was handed
+    to the client."""
 
     client: NodeId
     planned_us: int
@@ -55,8 +57,8 @@ class Turns:
             real_causes = filter(None, (halts, away.get(client)))
             if any(spans.within(from_us, until_us) > tolerance_us for spans in real_causes):
                 continue
-            # The dispatcher waits once for each absent party, also just after its return. A
-            # longer hold has a real cause, such as a day that the central bank has not opened.
+            # The dispatcher waits at most ``patience_us`` for each party that is absent or has only
+            # just returned. A longer hold has a real cause, such as a day that isn't open yet.
             absent = sum(
                 spans.within(from_us - patience_us, until_us) > 0 for spans in away.values()
             )
@@ -65,13 +67,15 @@ class Turns:
         periods.sort()
         self._starts_us: Final = [from_us for from_us, _ in periods]
         self._ends_us: Final = list(accumulate((until_us for _, until_us in periods), max))
-        """For each period, the latest end of all that begin no later."""
+        """Entry n is the latest end among the first n + 1 periods, which may overlap."""
 
     def explain(self, from_us: int, until_us: int, senders: Senders = ()) -> bool:
-        """Whether a wait lies within one of the periods, and no sender's absence delayed it."""
+        """Whether a settlement's wait is only such an artefact. It must lie within one of the
+        periods, and must not be due to the absence of one of its own ``senders``."""
         delayed_us = from_us + self._tolerance_us
         for party, due_us in senders:
-            # A party that left after the due time may have sent its request, and not be needed.
+            # A sender is to blame only if it was away all the time from when its request was due.
+            # One that left later may have sent the request already.
             away_us = self._away.get(party, Spans()).within(due_us, delayed_us)
             if away_us > 0 and away_us == delayed_us - due_us:
                 return False
@@ -80,7 +84,7 @@ class Turns:
 
 
 def senders_of(table: SettlementTable, row: Movement, account: str) -> Senders:
-    """The parties that had to ask for a row. In a trade, both sides must."""
+    """The parties whose requests the settlement ``row`` needs. A trade needs both sides."""
     request = row.plan.origin or row.plan.order
     if request is None or request.plan is None:
         return ()
@@ -95,7 +99,8 @@ def turns_of(requests: Requests, patience_us: int, tolerance_us: int) -> Turns:
         for row in requests.rows
         if row.offered_us is not None and row.offered_us > row.due_us
     ]
-    # A censored client is absent without being down or cut off, and it is unknown since when.
+    # A censored client counts as absent although it is neither down nor cut off. It is unknown
+    # since when, so it gets ``~Spans()``, which is all of time.
     away = dict.fromkeys(requests.absent.values(), ~Spans())
     clients = {row.client for row in requests.planned}
     away.update((node, spans) for node, spans in requests.away.items() if spans and node in clients)

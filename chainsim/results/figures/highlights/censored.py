@@ -1,7 +1,8 @@
 """Counts the requests that Byzantine validators kept out of the ledger, for the run's summary.
 
 A censor either leaves a request out of its proposals, or *deceives* the client with a reply that
-reports success before the request was executed. A ``FaultLine`` is one period of a fault.
+reports success before the request was executed. A ``FaultLine`` is one period in which a fault was
+active. ``fault.traits`` has the flags of the fault's Byzantine behaviour.
 """
 
 from __future__ import annotations
@@ -18,8 +19,7 @@ from nodes.ledger.values.codes import OK
 from scenarios.faults.byzantine import ByzantineFault
 
 MOMENT_US: Final = 1_000_000
-"""A validator that attempts a double spend counts as a censor only if it delays a request this
-long."""
+"""The shortest delay that counts as censorship if the attacker's real aim is a double spend."""
 
 
 def censored_in(
@@ -36,17 +36,21 @@ def censored_in(
 def _was_kept_out(
     row: RequestRow, period: FaultLine, fault: ByzantineFault, censorship: Censorship
 ) -> bool:
-    """Whether a targeted request waited for a proposal while the fault's validators could deny it
-    one, or got a false result from them."""
+    """Whether the fault's validators censored this request during ``period``: they delayed its
+    proposal, or gave its client a false result."""
     until_us = min(period.until_us or NEVER_US, _proposed_us(row))
     if row.plan is None or row.sent_us is None or until_us <= max(row.sent_us, period.from_us):
         return False
-    if _was_deceived(row, fault):  # that needs neither lead nor quorum
+    # Deceiving a client works even for validators that don't lead.
+    if _was_deceived(row, fault):
         return period.from_us <= (row.final_us or 0) and fault.selects(row.plan.party, row.type)
+    # A censoring leader drops requests as they arrive. A request that was sent before the fault
+    # began, and was proposed after all, may have been in its pool already.
     if row.sent_us < period.from_us and row.batch and not fault.traits.TAKES_LEAD:
-        return False  # a leader drops requests on arrival, so it may have had this one already
+        return False
+    # Validator -> the time for which it censored the request.
     censors = censorship.of(row, period.from_us, until_us, period.index)
-    # An attempt to spend twice delays each payment briefly, which is not worth reporting as well.
+    # A double-spend attack (``CONFLICTS``) briefly delays every payment as a side effect.
     is_brief = fault.traits.CONFLICTS and censors.total() < MOMENT_US
     return bool(censors.keys() & period.nodes) and not is_brief
 
@@ -77,5 +81,5 @@ def _totals(
 
 
 def _proposed_us(row: RequestRow) -> int:
-    """When a request ceased to wait for a proposal, because it got one or was given up."""
+    """The time at which a request was proposed, or else given up; ``NEVER_US`` if neither."""
     return (row.batch and row.batch.proposed_us) or row.refused_us or NEVER_US

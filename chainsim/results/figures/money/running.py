@@ -1,8 +1,11 @@
 """Keeps the table of settlements up to date while a run is under way, for the live view.
 
-Rebuilding the whole table for each frame would be slow. A payment that has ended on the ledger
-never changes, so it is judged once and then left out. One read therefore costs only as much as the
-open payments and the other planned transactions (*steps*), such as bids.
+The table has a row (``Movement``) for each payment, trade and so on. It is derived from the *plan*,
+the list of all planned transactions (*steps*), and from what the ledger did with them.
+
+Rebuilding the whole table for each frame would be slow. A payment that has ended on the ledger is
+*finished*: it never changes, so it is added to the totals once and then left out. One read
+therefore costs only as much as the open payments and the steps that are no payments, such as bids.
 """
 
 from __future__ import annotations
@@ -27,6 +30,7 @@ from chainsim.results.values.spans import Spans
 LOOK_AHEAD: Final = 20
 """The number of upcoming payments that get a row before they are due."""
 _PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed")
+"""The sums in a ``Line``, which holds the totals of one asset."""
 
 
 class Update(NamedTuple):
@@ -53,6 +57,7 @@ class RunningTable:
         steps = requests.planned
         self._payments: Final = [n for n, step in enumerate(steps) if step.type in PAYMENTS]
         self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
+        """The positions of the steps that belong to a *verb*, an action of several steps."""
         self._admitted = 0
         """How many of ``_payments`` have been taken into the table."""
         self._current: Final = set(range(len(steps))).difference(self._payments)
@@ -64,30 +69,36 @@ class RunningTable:
         self.finished: Final[list[Movement]] = []
         """All finished payments."""
         self._totals: tuple[Line, ...] = ()
+        """The totals of the finished payments."""
         self._without_deadline = 0
+        """The number of finished payments that had no deadline."""
 
     def read(self, now_us: int) -> Update:
         """Reads the table at the present time. The checks' audit of the ledger must have processed
         all blocks so far."""
         self._admit(now_us)
+        # Work out when each verb's wait began. That can depend on earlier steps that are finished,
+        # so all steps of verbs take part.
         verbs = {position: self._step(position) for position in self._verbs}
-        rows = list(verbs.values())  # A verb's start depends on finished payments too.
+        rows = list(verbs.values())
         set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.tolerance_us)
         steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
         requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
         table = self._settlements.read(requests, is_idle=False, ended=self._ended)
+        # Move the payments that have just finished out of the table, and into the totals.
         finished = [row for row in table.rows if _is_finished(row)]
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]
         self._current.difference_update(row.plan.origin.step for row in finished if row.plan.origin)
-        fresh = condense(replace(table, rows=finished), with_parties=False)
+        newly = condense(replace(table, rows=finished), with_parties=False)
         self.finished.extend(finished)
-        self._totals = _merged((*self._totals, *fresh.totals))
+        self._totals = _merged((*self._totals, *newly.totals))
         table = replace(table, rows=[row for row in table.rows if row.opened_by not in digests])
         rest = condense(table, with_parties=False)
-        self._without_deadline += fresh.details.without_deadline
+        self._without_deadline += newly.details.without_deadline
         timing = Timing(without_deadline=self._without_deadline + rest.details.without_deadline)
+        # The figures of the whole run are those totals plus the remaining rows.
         money = Settlements(
             totals=_merged((*self._totals, *rest.totals)),
             details=Obligations(decimals=rest.details.decimals, timing=timing),
@@ -120,7 +131,8 @@ class RunningTable:
 
 
 def _is_finished(row: Movement) -> bool:
-    """Whether a row is a planned payment that has ended. A refused one may be sent again."""
+    """Whether a row is a planned payment that the ledger accepted, and that has ended. A refused
+    payment isn't finished, because it may be sent again."""
     origin = row.plan.origin
     return bool(row.ending and row.opened_by and origin and origin.type in PAYMENTS)
 

@@ -1,23 +1,24 @@
 """Decides whether a network keeps up with a steady load, by the trend of its latency.
 
-A queue that grows makes each request wait longer than the one before, whatever the network's usual
-latency is. Counts of results can't show that, because a short load fits into the queues.
+If the network is overloaded, a queue grows, and each request waits longer than the one before.
+Counting completed requests would not reveal that, because a short load fits into the queues.
 
-1. Split the load since a fault last began or ended into thirds by due time, and take each third's
-   median latency. Latency *grew* if the last clearly exceeds an earlier one.
+1. Take the part of the load after the last start or end of a fault. Split it into thirds by the
+   time at which requests were due, and take each third's median latency. Latency *grew* if the last
+   median clearly exceeds an earlier one.
 2. The network *keeps up* if latency didn't grow, and is short in relation to the time observed.
-3. It *falls behind* if latency grew in both steps, either steeply or for a long time.
+3. It *falls behind* if latency rose from each third to the next, steeply or for a long time.
 4. Otherwise, the load is too short to tell.
 
-A heavy overload leaves most of a third without results when the run ends. It falls behind if the
-arrivals before the first open one already did. Counting an open request as waiting until the end of
-the run would be wrong: those waits shrink towards the end, and look like a network that recovers.
+Under heavy overload, most requests of a third are still unanswered when the run ends, so that third
+has no median. The rules are then applied to the requests before the first unanswered one. Counting
+an unanswered request as waiting until the end of the run would be wrong: those waits shrink towards
+the end, and look like a network that recovers.
 
 The thresholds come from comparisons with loads of several minutes. Don't loosen them: one Raft
 network's latency rose for 25 s and then stayed flat.
 
-Time in which a client is down doesn't count. If it is still down at the end, the network isn't said
-to have kept up (``steady_loads``).
+Latency excludes the time in which a request's own client was down.
 """
 
 from __future__ import annotations
@@ -39,39 +40,41 @@ GROWN: Final = Fraction(3, 2)
 NEGLIGIBLE: Final = Fraction(1, 100)
 """Latency grew if it rose by the factor ``GROWN``, and by this share of the time observed."""
 LATENCIES: Final = 8
-"""A load must last this many times its latency. An overload of 15 % then can't pass for a steady
-state."""
+"""To pass, a load must last this many times its latency. An overload of 15 % then can't be mistaken
+for a steady state."""
 STEEP: Final = Fraction(1, 2)
 """The growth of latency, in seconds per second, that shows an overload in a short load."""
 MILD: Final = Fraction(1, 50)
 """The growth of latency that suffices to show an overload in a long load."""
 LONG_US: Final = 60_000_000
 LONG_REQUESTS: Final = 10_000
-"""A load is long, so that warming up can't explain a growth, if it reaches either of these."""
+"""A load that lasts this long, or has this many requests, counts as *long*: warming up can't
+explain a growth of its latency."""
 DRAIN_US: Final = 60_000_000
 """A request that lacks a result this long after the load shows that the network fell behind."""
 
 
 class Wait(NamedTuple):
-    """One arrival of a load. Without a result, its latency is ``NEVER_US``."""
+    """The wait of one request of the load. If it got no result, its latency is ``NEVER_US``."""
 
     due_us: int
     latency_us: int
     client_down_us: int = 0
-    """The further time that it waited while its client was down."""
+    """The time, not included in the latency, that it waited while its client was down."""
 
 
 class Trend(NamedTuple):
     """The verdict on one period of a load."""
 
     keeps_up: bool | None
+    """None if the load is too short to tell."""
     judged_us: tuple[int, int]
     """The part of the period on which the verdict rests."""
     growth: Fraction | None = None
     """The growth of latency, in seconds per second; None if it can't be measured. The network
-    serves ``1 / (1 + growth)`` of the offer."""
+    serves ``1 / (1 + growth)`` of the offered load."""
     needs_us: int | None = None
-    """Without a verdict: a length of the load that may give one."""
+    """If there is no verdict: a duration of the load that would probably give one."""
     cleared_us: int | None = None
     """The time by which the backlog of a fault had cleared."""
 
@@ -98,7 +101,8 @@ def trend_of(
     start_us, stop_us = period
     has_waited = end_us >= stop_us + DRAIN_US
     is_stalled = has_waited and _lacks_result(waits[2 * len(waits) // 3 :])
-    # A client that returns after the load sends its share only then, so its return counts too.
+    # Faults count until the last result arrives, even after the load has stopped: a client that
+    # comes back only then sends all its requests at that time.
     ends_us = (wait.due_us + wait.client_down_us + wait.latency_us for wait in waits)
     drained_us = min(end_us, max(ends_us, default=0))
     since_us = max(
@@ -108,6 +112,8 @@ def trend_of(
     judged_us = (since_us, stop_us) if span_us > 0 else period
 
     def undecided(wanted_us: int, growth: Fraction | None = None) -> Trend:
+        """Returns no verdict, but suggests a load of ``wanted_us`` or more. A network that left
+        requests unanswered for ``DRAIN_US`` has fallen behind all the same."""
         if is_stalled:
             return Trend(False, judged_us, growth)
         wanted_us = max(wanted_us, 2 * span_us, 2 * SHORTEST_US, LATENCIES * block_interval_us)
@@ -125,7 +131,8 @@ def trend_of(
             (since_us, open_us),
             changes_us=(),
             end_us=open_us,
-            # After a long load, the open requests show that the growth was no warming up.
+            # If the whole load was long, its unanswered requests rule out mere warming up. So the
+            # shorter part is judged as a long load too.
             long_us=0 if span_us >= long_us else long_us,
             block_interval_us=block_interval_us,
         )
@@ -144,7 +151,7 @@ def trend_of(
     if _lacks_result(waits):
         return undecided(0)
     if span_us < LATENCIES * last_us:
-        # Two latencies more leave room for a latency that has yet to settle.
+        # Suggest a load that is two latencies longer than needed, in case latency still rises.
         return undecided(min((LATENCIES + 2) * last_us, LONG_US), Fraction(0))
     cleared_us = _cleared_us(waits, since_us, stop_us) if since_us > start_us else None
     return Trend(True, judged_us, Fraction(0), cleared_us=cleared_us)
@@ -164,11 +171,11 @@ def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> l
 
 
 def _cleared_us(waits: Sequence[Wait], since_us: int, stop_us: int) -> int | None:
-    """The time at which a fault's backlog had cleared: that of the last result which took much
-    longer than any in the load's last third.
+    """Returns the time at which a fault's backlog had cleared. That is when the last unusually slow
+    request got its result; the usual latency is taken from the load's last third.
 
-    None if there is no such result, or if latency is still falling between the last two sixths, so
-    that its usual value is unknown.
+    Returns None if no request was that slow. It also does if latency is still falling within the
+    last third, since the usual value is then unknown.
     """
     *_, earlier, later = _parts(waits, since_us, stop_us, 6)
     if not (earlier and later):

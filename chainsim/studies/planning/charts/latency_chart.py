@@ -56,8 +56,9 @@ def plot_latency(figure: Figure, rows: Sequence[RunRow]) -> None:
 
 
 def _line(axes: Any, label: str, groups: list[list[RunRow]], name: str) -> None:
-    """Plots one figure in the order of the offered rates, with hollow markers where the network
-    fell behind."""
+    """Plots the latency metric ``name`` against the rate served, with one marker for each group.
+    A group is the runs of all seeds at one offered rate. A marker is hollow if the network fell
+    behind."""
     rates, seconds, hollow = [], [], []
     for runs in sorted(
         groups, key=lambda seeds: seeds[0].load.offered_per_hour if seeds[0].load else 0
@@ -68,7 +69,7 @@ def _line(axes: Any, label: str, groups: list[list[RunRow]], name: str) -> None:
             seconds.append(latency.value / 1_000_000)
             hollow.append(is_behind(runs))
     (line,) = axes.plot(rates, seconds, marker="o", label=label)
-    places = [place for place, is_hollow in enumerate(hollow) if is_hollow]
+    hollow_at = [index for index, is_hollow in enumerate(hollow) if is_hollow]
     axes.plot(
-        rates, seconds, "o", color=line.get_color(), markerfacecolor="white", markevery=places
+        rates, seconds, "o", color=line.get_color(), markerfacecolor="white", markevery=hollow_at
     )

@@ -1,13 +1,16 @@
-"""Estimates the cost of an outage from the part of the market's run that it changes.
+"""Estimates the cost of an outage for a stress test, by simulating only the period that it affects.
 
 A ``Market`` runs a scenario's transactions on a ledger, without consensus. It first runs
 *undisturbed*, that is, without faults, and its state is recorded at about a hundred times, the
-*landmarks*. A run with an outage branches off, and stops at a later landmark at which nothing is
-open and the ledger equals the undisturbed one, since the rest of both runs is the same.
+*landmarks*. A run with an outage branches off from that run. It stops at a later landmark at which
+its ledger equals the undisturbed one again, since the rest of both runs is then the same.
 
-A *row* (``Movement``) is one payment, trade or other settlement. Only the rows that end before that
-landmark are *joined*: compared with their *twins*, the same settlements in the undisturbed run. A
-party's *net debit* is what it has paid minus what it has received on a day.
+A *row* (``Movement``) is one payment, trade or other settlement, and its *twin* is the same
+settlement in the undisturbed run. ``Join`` compares rows with their twins, to see what the outage
+delayed or made fail. Only the rows that the outage may have changed need that comparison.
+
+A party's *net debit* is what it has paid minus what it has received on a day. Its peak is the
+liquidity that the party needs.
 """
 
 from __future__ import annotations
@@ -54,7 +57,7 @@ _HISTORY: Final = frozenset((kinds.PAYMENT, kinds.REFERENCE, kinds.QUEUE))
 """The kinds of ledger entry that record when, and in which order, payments arrived. They are left
 out when two states are compared."""
 _SELF_CONTAINED: Final = ("payment", "transfer")
-"""The kinds of row that nothing changes once they have ended, unlike a refused bid."""
+"""The kinds of row that are final once they have ended. A refused bid, for example, is not."""
 
 
 class _Landmark(NamedTuple):
@@ -62,7 +65,7 @@ class _Landmark(NamedTuple):
 
     at_us: int
     state: object
-    """The result of ``state_of``."""
+    """The market's state, from ``state_of``; None if a transaction was under way."""
     peaks: Peaks
     """The largest net debits from this landmark to the next."""
 
@@ -106,8 +109,8 @@ class Undisturbed:
         self.requests: Final = requests
         self.table: Final = replace(table, liquidity=self._peaks_from(0, {}))
         self.unchanged: Final = _joined_with_itself(self.table)
-        """The rows in the form that they have in a joined table if an outage doesn't change
-        them."""
+        """The rows after a comparison with themselves. An estimate reuses them for all settlements
+        that its outage doesn't affect."""
         self._valuation: Final = Valuation(setup.scenario, setup.genesis)
         self._harm: Final = total_harm(self.table, self._valuation)
         self._queued: Final = queued(self.table, self._valuation)
@@ -118,7 +121,8 @@ class Undisturbed:
             self.other_receipts.append((record.at_us, receipt))
 
     def estimate(self, market: Market, schedule: OutageSchedule) -> Money:
-        """The cost of ``schedule`` to a market that has run without faults until its start."""
+        """Returns the cost of the outages in ``schedule``. ``market`` must have run without faults
+        up to their start."""
         window = self.run_outage(market, schedule)
         requests, disturbed = market.tables(window.may_change)
         twins = list(filter(window.may_change, self.table.rows))
@@ -134,17 +138,17 @@ class Undisturbed:
 
     def joined(
         self,
-        own: SettlementTable,
+        disturbed: SettlementTable,
         twins: Sequence[Movement],
         unchanged: Iterable[Movement],
         window: Window,
     ) -> SettlementTable:
-        """The table of a whole run with an outage.
+        """Assembles the table of settlements that a complete run with the outage would have.
 
-        ``own`` has the rows that the outage may have changed, and ``twins`` the same settlements in
-        the undisturbed run. The other rows are ``unchanged``.
+        ``disturbed`` has the rows that the outage may have changed, and ``twins`` the same
+        settlements in the undisturbed run. All other rows are in ``unchanged``.
         """
-        table = Join(own, replace(self.table, rows=twins), None).table
+        table = Join(disturbed, replace(self.table, rows=twins), None).table
         return replace(
             table,
             rows=[*table.rows, *unchanged],
@@ -161,21 +165,23 @@ class Undisturbed:
         punctual: Punctual,
         requests: Requests | None = None,
     ) -> Money:
-        """Sum up a joined table into the money figures of a run.
+        """Sums up a table from ``joined`` into the money figures of a run.
 
-        ``away`` says when nodes were down or cut off, and ``turns`` when steps only waited behind
-        absent parties. ``punctual`` sums up the on-time payments that the table lacks. The outage's
-        own ``requests`` are needed only if the plan has orders of authorities.
+        ``away`` says when nodes were down or cut off. ``turns`` says when transactions waited only
+        because they were ordered behind those of an absent party. A caller may leave on-time
+        payments out of the table, and pass their totals in ``punctual``. The ``requests`` of the
+        run with the outage are needed only if the scenario has orders of authorities, such as
+        freezes.
         """
         scenario = self._setup.scenario
         requests = replace(requests or self.requests, away=away)
-        whole = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
+        complete = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
         totals = condense(table, with_parties=False)
         lines = punctual.added_to(totals.totals)
         lines.sort(key=lambda line: (line.asset in table.units, line.asset))
-        totals = replace(totals, total_harm=total_harm(whole, self._valuation))
-        # As in a full run, what an authority's order rightly blocks is no harm. Only the
-        # ``setbacks``, which list each delayed or failed settlement, tell those cases apart.
+        totals = replace(totals, total_harm=total_harm(complete, self._valuation))
+        # A settlement that an authority's order blocks is no harm of the outage. To exclude those,
+        # the totals need ``setbacks``, the list of all delayed or failed settlements.
         if any(row.blocked_by for row in table.rows):
             totals = replace(totals, setbacks=setbacks_of(table))
         harms: dict[Harm, bool] = {
@@ -223,8 +229,8 @@ class Undisturbed:
         return NEVER_US
 
     def _peaks_from(self, at_us: int, earlier: Peaks) -> Peaks:
-        """The largest net debits of a run that had ``earlier`` ones and is undisturbed from
-        ``at_us`` on."""
+        """Returns the peak net debits of a run that is undisturbed from ``at_us`` on. ``earlier``
+        has its peaks up to that time."""
         return highest([earlier, *(mark.peaks for mark in self.landmarks if mark.at_us >= at_us)])
 
 
@@ -240,7 +246,7 @@ def highest(periods: Iterable[Peaks]) -> Peaks:
 
 def _joined_with_itself(table: SettlementTable) -> list[Movement]:
     """The rows of a table, each compared with itself as its twin."""
-    # The join would leave a payment that is on time as it is, and most rows are such.
+    # Most rows are on-time payments, which ``Join`` wouldn't change. Skip them to save time.
     skipped: list[Movement] = []
     rows: list[Movement] = []
     for row in table.rows:
@@ -251,16 +257,16 @@ def _joined_with_itself(table: SettlementTable) -> list[Movement]:
 
 
 def _timeless(entry: object) -> object:
-    """A ledger entry in a form that can be compared between runs: a trade that has left the queue
-    loses its time of arrival there."""
+    """Makes a ledger entry comparable between runs, by erasing the time at which a trade entered
+    the settlement queue. That time matters only while the trade still waits there (MATCHED)."""
     if isinstance(entry, Instruction) and entry.status != "MATCHED":
         return replace(entry, arrival=UNSET)
     return entry
 
 
 def state_of(market: Market) -> object:
-    """A comparable value with everything that decides the rest of a run without further faults: net
-    positions, queued payments and ledger entries. None while a step is under way."""
+    """Returns everything that determines the rest of a run, for comparison with another run: net
+    positions, queued payments and ledger entries. Returns None while a transaction is under way."""
     if not market.is_quiet:
         return None
     ledger, reader = market.ledger, market.ledger.reader()

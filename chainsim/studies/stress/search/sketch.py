@@ -1,9 +1,14 @@
-"""Tries an outage on the ledger's payment queue alone, which is enough to compare its starts.
+"""Quickly estimates the harm of an outage, by simulating only the ledger's payment queue.
 
-Such a *sketch* takes milliseconds, so ``worst`` can try hundreds of starts for each target. Queued
-payments enter the queue at their planned times. All other business is a ``Move``: it repeats the
-changes of balances that it made in the *undisturbed* run (the one without faults), unless an absent
-party has a part in it or its payer lacks the cash. A ``Holding`` is an (account, asset).
+A stress test looks for the worst moment at which an outage could start. One estimate (a *try*)
+takes milliseconds, so it can compare hundreds of moments. ``Sketch`` is this simplified market.
+
+The market's transactions are its *steps*, and are taken from the *undisturbed* run, the one without
+faults. Queued payments enter the queue at their planned times. Any other step is a ``Move``, which
+just repeats the balance changes that it made in that run. A step is *withheld* while a party that
+it needs is cut off by the outage, and a move also needs its payer to have the cash.
+
+A ``Holding`` is an (account, asset), and a step's ``unit`` is the currency in which it is valued.
 """
 
 from __future__ import annotations
@@ -30,24 +35,26 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
 
 Measure = Literal["held up", "failed", "late", "failed or late", "finish"]
-"""The kinds of harm: the most value that waits at one moment, the value that never settles, the
-value that settles after the day's close, the sum of those two, and the time from the close to the
-last late settlement."""
+"""The kinds of harm. "held up" is the largest value that waits at one moment, "failed" the value
+that never settles, and "late" the value that settles after the day's close. "finish" is the time
+from the close to the last late settlement."""
 Harm = dict[tuple[Measure, str], int]
 """The size of each harm above zero, by (measure, currency in which it is valued)."""
 
 CHECKPOINTS: Final = 200
-"""The number of undisturbed states that are kept. A try begins at the last one before its start."""
+"""The number of states of the undisturbed run that are saved. A try resumes from the last one
+before the outage."""
 MAX_STEPS: Final = 4_000
-"""The number of steps from an outage's start after which a try stops following failed payments.
-They can block other payments hours later, but following them that far is slow in a large market."""
+"""The maximum number of steps that a try plays on, counted from the outage's start. A failed
+payment can block others hours later, but following that in a large market would be too slow."""
 MAX_BLOCKS: Final = 20_000
-"""A search of the queue takes longer as the queue grows. In a plan with more steps than this, a
-block therefore has several steps, and the queue is searched only at its end."""
+"""The maximum number of blocks. The queue is searched for payments that can settle at the end of
+each block, which is slow. So in a market with more steps than this, a block holds several."""
 _CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 """The receipts that move cash, but settle no business."""
 _MODELLED: Final = types_with("routine") | {"PAYMENT_QUEUE"}
-"""The steps that a sketch carries out itself, or that move no money. It only replays the others."""
+"""The transaction types that a sketch really simulates, or that move no money. For any other type
+it can only repeat the balance changes of the undisturbed run."""
 
 
 class Sketch:
@@ -72,7 +79,8 @@ class Sketch:
         self.reaches_end: Final = len(steps) <= MAX_STEPS
         """Whether a try can go on until the last step."""
         self.is_reliable: Final = is_modelled and self.reaches_end
-        """Whether a try carries out all business to the end, and so can tell what fails."""
+        """Whether every step is really simulated, up to the last one. Only then can a try tell
+        which payments fail."""
         self._times_us: Final = [step.at_us for step in steps]
         self._stride: Final = len(steps) // CHECKPOINTS + 1
         self._checkpoints: Final[list[tuple[dict[Holding, int], list[SketchedPayment]]]] = []
@@ -89,13 +97,14 @@ class Sketch:
         self._undisturbed_us: Final = [
             run.settled_us.get(step.position, step.at_us) for step in self._steps
         ]
+        """For each step, the time at which it settles without an outage."""
 
     def harm(self, unserved: Mapping[str, Spans], start_us: int) -> Harm:
-        """The harm of an outage from ``start_us``. ``unserved`` has the periods in which each party
-        can't send, counted from that start."""
-        # The hold-up is decided when the outage ends. Its backlog can still make a later payment
-        # fail, which only a reliable sketch is asked to find.
-        return self._measured(*self._try(unserved, start_us, goes_on=self.is_reliable))
+        """Returns the harm of an outage that begins at ``start_us``. ``unserved`` maps each party
+        to the periods, relative to that start, in which it can't send."""
+        # The value held up is known when the outage ends. The backlog can still make later payments
+        # fail, but playing on to find them is worthwhile only if the sketch is reliable.
+        return self._harm_in(*self._try(unserved, start_us, goes_on=self.is_reliable))
 
     def lacks_cash(self, unserved: Mapping[str, Spans], start_us: int) -> bool:
         """Whether any payer is short of cash during or after such an outage."""
@@ -106,15 +115,18 @@ class Sketch:
     def _try(
         self, unserved: Mapping[str, Spans], start_us: int, *, goes_on: bool
     ) -> tuple[QueueRun, int, int]:
-        """Run an outage; return the run, the outage's end, and the time up to which it ran. It
-        stops with the outage, unless it ``goes_on`` or something has failed or is about to."""
+        """Simulates an outage. Returns the run, the outage's end, and the time up to which it ran.
+
+        It stops at the outage's end, unless ``goes_on`` is set or the outage made a step fail.
+        """
         # Restore the last checkpoint, and play on to the outage's start.
         first = last = bisect_left(self._times_us, start_us)
         checkpoint = first // self._stride
         run = QueueRun(self._block_size, *self._checkpoints[checkpoint])
         run.play(self._steps[checkpoint * self._stride : first])
         run.lacked_cash = bool(run.queue.waiting)
-        # Play each period in which the same parties are absent, beginning with the withheld steps.
+        # Split the outage wherever the set of absent parties changes. In each period, first retry
+        # the steps that were withheld, and then play the new ones.
         edges_us = sorted(
             {0, *(us for spans in unserved.values() for span in spans for us in span)}
         )
@@ -127,8 +139,8 @@ class Sketch:
         end_us = start_us + edges_us[-1]
         self._fail_overdue(run, end_us)
         until_us = end_us
-        # Follow the backlog for up to ``MAX_STEPS`` if asked to, or if a step has failed that
-        # settles without the outage.
+        # Play on past the outage, up to ``MAX_STEPS``. ``has_lost`` is true if a step has failed
+        # that would have settled without the outage.
         has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
         if goes_on or (has_lost and last < first + MAX_STEPS):
             backlog, run.withheld = run.withheld, []
@@ -146,8 +158,9 @@ class Sketch:
             if isinstance(step, SketchedPayment) and (step.deadline_us or NEVER_US) < now_us:
                 run.failed.add(step.position)
 
-    def _measured(self, run: QueueRun, end_us: int, until_us: int) -> Harm:
-        """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
+    def _harm_in(self, run: QueueRun, end_us: int, until_us: int) -> Harm:
+        """Returns the harm in a run that was played up to ``until_us``, compared with the
+        undisturbed run. The outage ended at ``end_us``."""
         harm = Counter[tuple[Measure, str]]()
         # For each unit: (when a step settles without the outage, when it does with it, its value).
         waits = defaultdict[str, list[tuple[int, int, int]]](list)
@@ -181,7 +194,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedP
     """Yield the queued payments that the ledger permits without faults."""
     holdings: dict[Holding, Holding] = {}
     for number, step in enumerate(baseline.requests.planned):
-        # A payment that only met a full queue (E_CAP) may be accepted in another run.
+        # A payment that was refused only because the queue was full (E_CAP) may get in this time.
         body = body_of(step.plan) if step.plan and step.code in (OK, E_CAP) else None
         if step.plan is None or not isinstance(body, PaymentQueue):
             continue
@@ -202,7 +215,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedP
 
 
 def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
-    """Yield a ``Move`` for everything but queued payments that changes a balance without faults.
+    """Yield a ``Move`` for each change of balances in the undisturbed run, except queued payments.
 
     Their positions are 0 until ``Sketch`` numbers them.
     """
@@ -228,8 +241,8 @@ def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
 
 
 def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -> tuple[str, int]:
-    """The (unit, value) of the cash that changes hands in a receipt or, if none does, of another
-    asset."""
+    """Returns the (unit, value) of what changes hands in a receipt: the cash if there is any, and
+    otherwise another asset."""
     net = Counter[Holding]()
     for posting in receipt.postings:
         net[posting.account, posting.asset] += posting.delta

@@ -2,7 +2,10 @@
 
 A payment that an outage swallowed is on no chain, but must still appear as failed in the table of
 settlements. A *step* is a transaction that the scenario plans. A trade takes several: a proposal,
-an acceptance or match, and a settlement or cancellation. An *excused* row is void: no failure.
+an acceptance or match, and a settlement or cancellation.
+
+A row (``Movement``) is *owed* if it is an obligation, and *binding* if the ledger knows of that
+obligation. An *excused* or *void* row was never meant to settle, so it doesn't count as a failure.
 """
 
 from __future__ import annotations
@@ -28,7 +31,8 @@ _AFTER_PROPOSAL: Final = (*_AGREEING, *_SETTLING, "DVP_CANCEL")
 
 
 def linked(row: Movement, origin: RequestRow | None) -> Movement:
-    """The row with the request that states it. A payment counts from that request's due time."""
+    """Returns the row with a link to ``origin``, the request that created it. The row's wait then
+    counts from the time at which that request was due."""
     if origin is None:
         return row
     settles = origin.plan is not None and row.kind != "allotment"
@@ -40,7 +44,8 @@ def linked(row: Movement, origin: RequestRow | None) -> Movement:
 def missing_rows(
     steps: Iterable[RequestRow], books: Books, intentions: Intentions
 ) -> Iterator[Movement]:
-    """Yield the rows of the payments and proposals among steps that have none on the ledger."""
+    """Yields a row for each payment or trade proposal in ``steps``, which are the steps that left
+    no row on the ledger. The transfers of a change of custodian (a *move*) are left out."""
     for step in steps:
         if step.plan and step.plan.is_move:
             continue
@@ -49,14 +54,16 @@ def missing_rows(
             row = replace(linked(row, step), ending=refusal_of(step))
             if excuse := intentions.excuse(step):
                 row = row.excused(excuse)
-            elif row.kind == "payment":  # with timely service it would have entered the queue
+            elif row.kind == "payment":
+                # It is owed if only the service kept it out of the payment queue: it got no result,
+                # a false one, or arrived after its deadline.
                 is_owed = not step.code or step.is_faked or came_too_late(row)
                 row = replace(row, is_owed=is_owed, is_binding=False)
             yield row
 
 
 def came_too_late(row: Movement) -> bool:
-    """Whether a payment failed by a deadline that had not passed when it was requested."""
+    """Whether a payment missed its deadline although it was requested in time."""
     ending, due = row.ending, row.due
     if ending is None or ending.kind != "refused":
         return ending is not None and ending.kind == "expired"
@@ -64,7 +71,7 @@ def came_too_late(row: Movement) -> bool:
 
 
 class Trades:
-    """The steps that follow the proposal of each planned trade."""
+    """Completes the rows of trades from the steps that the plan has after each proposal."""
 
     def __init__(
         self, rows: Iterable[Movement], steps: Iterable[RequestRow], intentions: Intentions
@@ -76,19 +83,20 @@ class Trades:
         planned = [row for row in rows if row.kind == "trade" and row.plan.step is not None]
         planned.sort(key=lambda row: (not row.opened_by, row.is_void, row.plan.step))
         self._proposals: Final = {row.reference: row for row in reversed(planned)}
-        """The proposal that the later steps refer to; the ledger accepts only one for an id."""
+        """Trade id -> the row of its proposal. If several proposals share an id, the one that the
+        ledger accepted is preferred."""
 
     def followed(self, row: Movement) -> Movement:
-        """A trade as its later steps leave it; any other row unchanged."""
+        """Returns a trade's row, completed from its later steps. Other rows are returned as is."""
         if row.kind != "trade":
             return row
         if self._proposals.get(row.reference) is row:
             later = self._later[row.reference]
-            row = _followed(row, [step for step in later if not _is_futile_cancel(row, step)])
+            row = _complete_trade(row, [step for step in later if not _is_futile_cancel(row, step)])
         return row if row.is_owed else row.excused(Ending("never-agreed"))
 
 
-def _followed(row: Movement, steps: Sequence[RequestRow]) -> Movement:
+def _complete_trade(row: Movement, steps: Sequence[RequestRow]) -> Movement:
     """Complete a trade's row from the ``steps`` after its proposal.
 
     A trade that both sides planned to agree is owed, even if a fault kept them from agreeing.
@@ -103,6 +111,8 @@ def _followed(row: Movement, steps: Sequence[RequestRow]) -> Movement:
         return row.excused(Ending("planned-cancellation"))
     if row.is_owed or row.is_void or agreeing is None:
         return row
+    # The plan has an agreement, but the ledger never accepted it. Make the row owed, and record
+    # why.
     due, ending = row.due, row.ending
     if due.agreed_us is not None:
         due = replace(due, agreed_us=agreeing.due_us)
