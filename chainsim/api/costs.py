@@ -71,7 +71,7 @@ def price(
 
 
 def _per_hour(trades: str, market_us: int) -> int:
-    """Parses ``--trades``. Scenarios have whole hourly rates, so a daily one is rounded up."""
+    """Parses ``--trades`` into trades per market hour, rounded up to a whole number."""
     volume = VOLUME.fullmatch(trades.replace(",", "").strip())
     count, unit_us = (
         (int(volume[1]), market_us if volume[2] == "day" else HOUR_US) if volume else (0, 1)
@@ -149,6 +149,7 @@ def _overload(costs: Figures) -> str:
 
 
 def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yields (label, text) for each assumption that is printed below the figures."""
     hours = f"{long_duration(costs.horizon.market_us)} of each business day"
     if costs.trade_kind is not None:
         yield "load", f"{costs.trades_per_day:,} {TRADES[costs.trade_kind]}"
@@ -176,7 +177,8 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
         unpruned = "this protocol keeps every block when simulated, as the archive does"
         yield "disk", f"assumes PBFT's pruning and the vote log of this run; {unpruned}"
     is_fast = scenario.consensus.signatures == "fast"
-    yield "signatures", "Ed25519" + (", instead of the scenario's shorter fast ones" * is_fast)
+    remark = ", instead of the scenario's shorter fast ones" if is_fast else ""
+    yield "signatures", f"Ed25519{remark}"
     yield "excluded", "TLS and TCP overhead, traces, logs and backups"
     if scenario.expect.checks:
         yield "checks", "expect.checks is not applied; chainsim run applies it"

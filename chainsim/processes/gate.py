@@ -1,14 +1,16 @@
-"""Decides which peers may connect to a real node: those that prove the key known for their name.
+"""Decides which peers may connect to a real (not simulated) node, and runs their handshake.
 
-The *committee* is the validator set, and an *epoch* is the period of one committee. A member's key
-comes from the newest committee. Other nodes that keep the ledger (*observers*) must be *listed* in
-the node's configuration, and have the listed key or their last key as a member. Validators also
-admit parties' clients by their key in the ledger.
+A peer is admitted if it has proved, in TLS, that it holds the key that is known for its name:
 
-Before admission, both sides exchange the proofs of the epochs that the other lacks (PBFT rule 29),
-so a member that was offline while all keys changed still learns the current committee. A peer that
-isn't admitted gets nothing else. Admitted peers also exchange the addresses of members that joined
-later.
+- A member of the *committee* (the validator set) needs its key in the newest committee.
+- An *observer*, which follows the ledger without voting, must be *listed* in the node's
+  configuration. It needs the listed key or, if it was a member, its last key as a member.
+- The client of a *party*, such as a bank, needs the party's key in the ledger.
+
+An *epoch* is the period of one committee. In the handshake, each side first sends the proofs of the
+epochs that the other lacks (PBFT rule 29). So a member that was offline while all keys changed
+still learns the current committee. Only an admitted peer gets anything else, such as members'
+addresses.
 """
 
 from __future__ import annotations
@@ -83,7 +85,7 @@ class Greeting(msgspec.Struct, frozen=True):
     admits: bool
     """Whether the sender knows the receiver's key."""
     notes: bytes = b""
-    """Information for an admitted peer, opaque to the gate. Earlier releases ignore it."""
+    """Extra data for an admitted peer, which the gate passes on unread. Old releases ignore it."""
     addresses: Annotated[tuple[Announcement, ...], msgspec.Meta(max_length=1024)] = ()
     is_successor: bool = False
     """In a refusal: whether the sender's chain continues the receiver's after a recovery."""
@@ -123,13 +125,13 @@ class Gate:
         self.keys: Final = dict(listed)
         """The accepted public key of each peer."""
         self.notes_for: Callable[[NodeId], bytes] = lambda _peer: b""
-        """Gives the ``notes`` of this node's greeting to a peer. The driver may replace it."""
+        """Returns the ``notes`` to send to a peer. The node's event loop may set this callback."""
         self.on_notes: Callable[[NodeId, bytes], None] = lambda _peer, _notes: None
         """Receives the notes of an admitted peer's greeting, before any of its messages."""
         self.releases: Final[dict[NodeId, Release | None]] = {}
         """The release that each admitted peer stated in its latest handshake."""
         self.own_followers: Callable[[], dict[NodeId, Follower] | None] = lambda: None
-        """Gives the ``followers`` of this node's greetings. The driver may replace it."""
+        """Returns the ``followers`` to send. The node's event loop may set this callback."""
         self.followers: Final[dict[NodeId, dict[NodeId, Follower] | None]] = {}
         """The observers that each admitted peer stated in its latest handshake."""
         self.member_keys: Final[dict[NodeId, bytes]] = {}
@@ -139,7 +141,8 @@ class Gate:
         self._clients: Final[dict[str, NodeId]] = {}
         """Party -> the node id under which its client has connected."""
         self.announced: Final[dict[NodeId, Announcement]] = {}
-        self._unseated: Final[dict[NodeId, Announcement]] = {}
+        """The newest signed address of each validator that joined after the deployment."""
+        self._observer_addrs: Final[dict[NodeId, Announcement]] = {}
         """The addresses that observers announced. They are kept because an observer that becomes a
         member stays connected, and doesn't announce its address again."""
         self.on_change: Callable[[Committee], None] = lambda _committee: None
@@ -151,8 +154,10 @@ class Gate:
     def committee(self) -> Committee:
         """The newest validator set for which this node has a proof."""
         if self._node.committee.epoch > self._committee.epoch:
+            # The node itself has moved on. Walk through the epochs in between, so that
+            # ``member_keys`` also gets the members that have joined and left meanwhile.
             while self._learn(self._ends(self._proven.newest.epoch)):
-                pass  # learns the last keys of former members
+                pass
             self._adopt(self._node.committee)
         return self._committee
 
@@ -168,11 +173,12 @@ class Gate:
         """Whether the peer holds the key that is currently valid for its name."""
         node = self._node
         if not self.has_right(peer.id):
-            # The peer can only be a party's client. That is named after its party, with a suffix
-            # after a dot if a validator has the party's name.
+            # The peer can only be a party's client. Its id is the party's name, plus a dot and a
+            # suffix if a validator already has that name.
             name = peer.id.partition(".")[0]
             party = node.ledger.get(PARTY, name) if isinstance(node, Validator) else None
-            # A party that joined later may have a validator that is not admitted yet.
+            # A party that joined after the genesis may use the suffix for a validator of its own
+            # that this node doesn't know yet, so both spellings are accepted.
             own_validator = () if name in self._first_parties else (name,)
             ids = client_id(name, self._ledger_nodes), client_id(name, own_validator)
             if party is None or peer.id not in ids:
@@ -221,8 +227,8 @@ class Gate:
         if greeting.addresses and self.admits(peer):
             self._learn_addresses(greeting.addresses)
             if peer.id not in self._committee:
-                own = (address for address in greeting.addresses if address.id == peer.id)
-                self._unseated.update((address.id, address) for address in own)
+                its_addresses = (address for address in greeting.addresses if address.id == peer.id)
+                self._observer_addrs.update((address.id, address) for address in its_addresses)
         if greeting.admits and self.admits(peer):
             self.releases[peer.id] = greeting.release
             self.followers[peer.id] = greeting.followers
@@ -270,5 +276,5 @@ class Gate:
             self._committee = committee
             self.member_keys.update((member.id, member.public_key) for member in committee.members)
             self.keys.update(self.member_keys)
-            self._learn_addresses(tuple(self._unseated.values()))
+            self._learn_addresses(tuple(self._observer_addrs.values()))
             self.on_change(committee)

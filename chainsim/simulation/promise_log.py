@@ -1,9 +1,8 @@
-"""Records what a replica has committed itself to, such as its votes, to check that a boot restores
-it.
+"""Helps to check that a simulated validator remembers its votes after a crash.
 
-A validator that forgets a vote in a crash could contradict it. So the host notes the replica's
-``Promises`` after each write, and after a restart compares those that had to survive with those
-that the replica has read back.
+A validator that forgets a vote could contradict it. ``Promises`` is a snapshot of all that a
+replica has committed itself to. The simulator takes one after each disk write. After a restart, it
+compares the last snapshot whose writes survived the crash with what the replica has restored.
 """
 
 from __future__ import annotations
@@ -45,6 +44,7 @@ class PromiseLog:
         """Keep the last commitments whose writes survive a crash; call before ``Disk.crash``."""
         assert self.may_crash, "a fault that ends processes is missing from ENDS_PROCESSES"
         disk = self._disk
+        # The number of writes that survive. With -1, the disk is lost and nothing has to survive.
         durable = {"synced": disk.synced, "written": disk.appended}.get(survival, -1)
         surviving = [entry for entry in self._log if entry[0] <= durable]
         self._log.clear()

@@ -1,8 +1,9 @@
-"""Turns the effects of nodes into trace records, and informs faults that wait for an event.
+"""Writes what the simulated nodes do to the run's trace, and tells the fault scheduler of it.
 
-Faults are triggered by the event itself, but its record is emitted only once a crash can't undo it
-(see ``effect_records``). The block that follows from a recorded decision may still be lost; the
-vote log then reproduces it.
+A node reports its actions as *effects*, such as "block executed". A fault may wait for one, as in
+"crash v2 when it executes block 5", and is triggered at once. The trace record, however, must not
+describe something that a crash then undoes. So it waits in ``host.outbox`` until the node's disk
+writes are durable, and only then comes back to ``emit`` (see ``effect_records``).
 """
 
 from __future__ import annotations
@@ -28,14 +29,15 @@ class TraceEmitter:
     def __init__(
         self, world: Cluster, protocol: Declaration, record: Callable[[Record], None]
     ) -> None:
-        """``record`` writes a record to the trace; the fault ``diverge`` may correct it on the
-        way."""
+        """``record`` writes a record to the trace. It goes through the fault ``diverge``, which
+        makes a validator miscalculate and may have to adjust that validator's records."""
         self._world = world
         self._recorder = world.recorder
-        self._stable = self._term = 0
+        self._highest_stable = self._highest_term = 0
         self.elected: SimHost | None = None
         """The winner of the highest term, in protocols that report elections."""
         self._awaited = world.faults.awaited
+        """The names of the events that some fault is waiting for."""
         self._record = record
         self._proposal = protocol.proposal
         self._messages = SignedMessages(protocol)
@@ -48,13 +50,14 @@ class TraceEmitter:
             **dict.fromkeys(get_args(Answer), self.answered),
             **dict.fromkeys(PROVEN, self.emit),
         }
+        """The handler for each type of effect, called with (time, host, effect)."""
 
     def signed(self, now_us: int, host: SimHost, message: Message) -> None:
         """Record an outgoing message, unless the node only relays it."""
         kind = type(message)
         if SENT in self._awaited:
             self._world.faults.sent(now_us, host, message)
-        # A party and a validator may share a name: requests are the clients' alone to sign.
+        # A validator only relays requests, even those of a client that has the same name.
         if message.sender != host.signs_as or (
             host.kind != "client" and isinstance(message, Request)
         ):
@@ -92,18 +95,19 @@ class TraceEmitter:
         if event == "checkpoint-stable":
             if effect.certified is not None:
                 self._recorder.detail(Certified(now_us, host.id, effect.certified))
-            # Send counts (see ``draws``) are pruned at checkpoints. Clients and observers reach
-            # none, so theirs are pruned when the first validator does.
+            # ``occurrences`` counts a host's sent messages, and is pruned at each checkpoint.
+            # Clients and observers have no checkpoints, so prune theirs when the first validator
+            # gets there.
             host.occurrences.stable(sequence)
-            if sequence > self._stable:
-                self._stable = sequence
-                for other in self._world.hosts[self._world.seats + 1 :]:
+            if sequence > self._highest_stable:
+                self._highest_stable = sequence
+                for other in self._world.hosts[self._world.seats + 1 :]:  # skips the committee
                     if other.kind != "validator":
                         other.occurrences.stable(sequence)
         elif event == "new-view-entered":
             host.occurrences.entered(view)
-        elif event == LEADER_ELECTED and view >= self._term:
-            self._term, self.elected = view, host
+        elif event == LEADER_ELECTED and view >= self._highest_term:
+            self._highest_term, self.elected = view, host
         faults = self._world.faults
         if event == "epoch-entered":
             faults.in_force(sequence)
@@ -115,7 +119,7 @@ class TraceEmitter:
         if effect.replayed:
             return
         faults = self._world.faults
-        incarnation = host.incarnation
+        incarnation = host.incarnation  # changes if a fault that is triggered below stops the host
         block = effect.block
         faults.executed(block)
         for event in ("executed", "height"):

@@ -1,4 +1,4 @@
-"""Keeps the validators' recent events and effects, from which a stall is described afterwards.
+"""Keeps a log of what the validators did recently, to explain a lack of progress afterwards.
 
 A *step* is one event that a validator handled, with the effects that it returned. Recording costs
 one append for each event. Nothing reads the steps unless a liveness check fails.
@@ -20,7 +20,7 @@ Step = tuple[int, NodeId, Event, list[Effect]]
 """(virtual time, validator, event, its effects after any Byzantine behaviour changed them)"""
 
 EARLIER_STEPS: Final = 500
-"""The number of steps that are kept from before the oldest wait, to show normal operation."""
+"""The number of steps that are kept from before a stall began, to show normal operation."""
 MAX_STEPS: Final = 60_000
 """Maximum number of steps that remain after trimming."""
 MAX_PACKET_BYTES: Final = 1 << 26
@@ -40,9 +40,11 @@ class Activity:
         return len(self.steps) > self._trim_at
 
     def trim(self, needed_from_us: int) -> None:
-        """Forget the steps that lie well before ``needed_from_us``, or exceed the limit."""
+        """Forget old steps. ``needed_from_us`` is the earliest time at which a stall that is still
+        going on can have begun."""
         first = bisect_left(self.steps, needed_from_us, key=itemgetter(0)) - EARLIER_STEPS
         self.steps = self.steps[max(0, first, len(self.steps) - MAX_STEPS) :]
+        # Let the list grow by a quarter before it is trimmed again, so that copying stays cheap.
         self._trim_at = len(self.steps) * 5 // 4 + EARLIER_STEPS
 
     def trim_packets(self) -> None:

@@ -1,8 +1,11 @@
 """Base class of replicas: dispatches each event to a component and returns the effects.
 
-PBFT and QBFT build on it. Users who write a variant of a protocol override its hooks:
-``before_signing``, ``before_replying``, ``counts_vote`` and ``accepts_certificate``. Rule numbers
-are those of ``consensus/pbft/README.md``.
+A replica does no I/O. Its validator calls ``handle`` with an event (a message, a timer, an executed
+block), and carries out the returned effects. ``core`` holds the state and all the components.
+
+PBFT and QBFT build on this class. Users who write a variant of a protocol override its hooks:
+``before_signing``, ``before_replying``, ``counts_vote`` and ``accepts_certificate``. Raft's replica
+has the first three too. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -160,12 +163,13 @@ class Replica(ABC):
         status_us = core.catch_up.period_us(core.elapsed.peek(now_us))
         if status_us is None or core.transferring or core.transfer.backlog is not None:
             return None
-        # Within this time, each member has had its turn to answer a peer that lags.
+        # An idle replica broadcasts STATUS every IDLE_INTERVALS intervals. Members take turns to
+        # answer a lagging peer, so the period is lengthened until each of the n has had its turn.
         period_us = IDLE_INTERVALS * core.parameters.status_interval_us
-        # The factor is n / IDLE_INTERVALS, rounded up.
         period_us *= -(-core.committee.n // IDLE_INTERVALS)
         timers = {STATUS: status_us}
-        # A time-out that keeps doubling soon gives so few expiries that they are simulated.
+        # Waiting requests are forwarded periodically. That timer may be skipped while its period is
+        # short. Once the time-out has doubled beyond ``period_us``, it is simulated normally.
         if len(core.pool) and 0 < core.request_timeout_us // 2 <= period_us:
             timers[FORWARD] = core.request_timeout_us // 2
         return Idle(
@@ -216,6 +220,7 @@ class Replica(ABC):
 
     @property
     def changing(self) -> bool:
+        """Whether a change of the validator set is under way."""
         return self.core.boundary is not None
 
     @property
@@ -232,6 +237,7 @@ class Replica(ABC):
 
     @property
     def halted(self) -> str:
+        """The reason why the replica has stopped voting; empty if it hasn't."""
         return self.core.halted or self.core.muted
 
     def handle(self, event: Event) -> list[Effect]:
@@ -276,7 +282,7 @@ class Replica(ABC):
         elif message.epoch == core.committee.epoch and message.sender in core.committee.positions:
             self._route(message)
         elif isinstance(message, Vote | Checkpoint) and core.counts_vote(message):
-            self._route(message)  # only an override counts such a vote
+            self._route(message)  # a user's ``counts_vote`` accepts a non-member or another epoch
         else:
             core.membership.other_epoch(message)
 

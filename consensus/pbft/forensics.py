@@ -1,4 +1,4 @@
-"""Finds the validators that caused a fork across several views (rule 34).
+"""Finds the validators that caused a fork across several views (rule 34 in the README here).
 
 A fork needs more than f Byzantine validators. Suppose that view v decided the digest d at sequence
 n, and a later view decided another. Take the first NEW-VIEW after v that doesn't propose d again at
@@ -33,9 +33,8 @@ def blame(records: Iterable[NewViewRecord]) -> Blame:
     def guilty(fork: Fork) -> Iterator[Misbehaviour]:
         omitting = [record for record in new_views if _omits_decision(record, fork.first)]
         for record in omitting:
-            if (
-                record.new_view.view == omitting[0].new_view.view
-            ):  # a faulty primary may have sent two
+            # Only the first such view counts, but a faulty primary may send two NEW-VIEWs.
+            if record.new_view.view == omitting[0].new_view.view:
                 yield from _evidence_in(record, fork.first)
 
     return guilty
@@ -48,10 +47,10 @@ def _omits_decision(record: NewViewRecord, decided: Decision) -> bool:
         return False
     if select(record.view_changes).min_sequence >= decided.sequence:
         return False
-    return _offered(message, decided.sequence) != decided.digest
+    return _proposed_digest(message, decided.sequence) != decided.digest
 
 
-def _offered(message: NewView, sequence: Sequence) -> Digest | None:
+def _proposed_digest(message: NewView, sequence: Sequence) -> Digest | None:
     return next((p.digest for p in message.pre_prepares if p.sequence == sequence), None)
 
 
@@ -59,14 +58,14 @@ def _evidence_in(record: NewViewRecord, decided: Decision) -> Iterator[Misbehavi
     """Yield evidence against the decision's signers that omitted or contradicted it later."""
     for change in record.view_changes:
         vote = decided.votes.get(change.sender)
-        shown = _entry(change, decided)
+        shown = _certificate_for(change, decided)
         if vote is not None and shown is None and change.stable < decided.sequence:
             yield Misbehaviour("forgotten-commit", change.sender, vote, change)
         if shown is not None and shown.view == decided.view and shown.digest != decided.digest:
             yield from _signed_both(shown, decided)
 
 
-def _entry(change: ViewChange, decided: Decision) -> PreparedCertificate | None:
+def _certificate_for(change: ViewChange, decided: Decision) -> PreparedCertificate | None:
     """The prepared certificate in ``change`` for the decided slot, of its view or a later one."""
     for certificate in change.prepared:
         if certificate.sequence == decided.sequence and certificate.view >= decided.view:

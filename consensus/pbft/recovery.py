@@ -1,8 +1,11 @@
-"""Rebuilds a PBFT replica's views and slots after a restart (rules 16, 23 and 24).
+"""Rebuilds a PBFT replica after a restart (rules 16, 23 and 24 in this package's README).
 
 The *vote log* is the file in which a replica records proposals, certificates and view changes
 before it sends the messages that depend on them. A replica that forgot these could contradict its
 own votes, as a Byzantine one does. Votes are not logged: they follow from the records.
+
+The base class calls ``read`` for each record, then ``restore``, and then ``resume``. A *slot* holds
+the state of one sequence number, and ``core.slot_view`` is the view that the slots belong to.
 """
 
 from __future__ import annotations
@@ -71,7 +74,7 @@ class Recovery(recovery.Recovery):
         if slot is None or proposal.view != core.slot_view:
             return
         if proposal.sender == core.id:
-            core.guard.allows(proposal)
+            core.guard.allows(proposal)  # records it, so that no conflicting proposal gets signed
         certificate = slot.certificate
         if certificate is not None and certificate.view == core.slot_view:
             for vote in certificate.prepares:
@@ -87,10 +90,13 @@ class Recovery(recovery.Recovery):
             slot.advance(Phase.PREPARED)
 
     def resume(self) -> None:
+        """Resume the normal case, and any work on a view change that the crash interrupted."""
         core = self.core
         core.normal.resume()
-        began = core.current_view.began
-        if core.active and began is not None:
-            core.entrance.resume(began, self._accepted)
-        core.views.count_again()  # its own VIEW-CHANGE is a quorum if it is the only member
-        core.propose_soon()  # no request prompts it to fill the last slots of an epoch
+        new_view = core.current_view.began
+        if core.active and new_view is not None:
+            core.entrance.resume(new_view, self._accepted)
+        # In a committee of one, the replica's own restored VIEW-CHANGE is already a quorum.
+        core.views.count_again()
+        # A primary may have to fill an epoch's last slots, even if no request arrives to prompt it.
+        core.propose_soon()

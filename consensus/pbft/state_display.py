@@ -15,7 +15,7 @@ HEAD: Final = "   seq view phase         prepares commits prepared-cert. decided
 
 
 def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
-    """Describe the replica's state in about ``most`` (label, text) rows."""
+    """Describe the replica's state as (label, text) rows, at most about ``most`` of them."""
     lines = [*_state(core)]
     yield from lines
     yield HEAD, ""

@@ -1,9 +1,12 @@
-"""The lemmas behind Raft's safety, stated as claims (rule 19; the paper's figures 2 and 3).
+"""The invariants behind Raft's safety (figures 2 and 3 of the paper; rule 19 in the README here).
 
-A ``Claim(key, value, rule, scope)`` is an assertion that spans validators and restarts. The check
-``claims`` compares its value with earlier ones under the same key: for example, the rule ``grows``
-forbids a smaller value. Keys are private to a node, unless the scope is ``cluster``.
-``consensus.claims`` defines the rules. Claims change nothing in a run.
+The replica emits them as *claims*: assertions that span validators and restarts, and have no effect
+on the run. The simulator compares each ``Claim(key, value, rule, scope)`` with the value stored
+under its key. Keys are private to a node, unless the scope is ``cluster``. The rules are:
+
+- ``same`` (the default): the value must equal the stored one, or is stored if there is none.
+- ``grows``: the value must not be smaller than the stored one, and replaces it.
+- ``at-least``, ``at-most``: the value is only compared with the stored one.
 """
 
 from __future__ import annotations
@@ -16,10 +19,10 @@ from consensus.raft.log import Entry, Log
 from consensus.types import NodeId, Sequence, View
 
 
-def restored(own: NodeId, log: Log) -> Iterator[Claim]:
+def restored(own_id: NodeId, log: Log) -> Iterator[Claim]:
     """Claim at boot that the disk kept the term, vote and entries promised to peers."""
     yield Claim("voted", (log.term, bool(log.voted_for)), "at-least")
-    yield Claim(f"stored/{own}", _position(log.term, log.last), "at-least", "cluster")
+    yield Claim(f"stored/{own_id}", _position(log.term, log.last), "at-least", "cluster")
 
 
 def voted(term: View, candidate: NodeId) -> Iterator[Claim]:
@@ -28,18 +31,18 @@ def voted(term: View, candidate: NodeId) -> Iterator[Claim]:
     yield Claim("voted", (term, True), "grows")
 
 
-def acknowledged(own: NodeId, log: Log) -> Claim:
+def acknowledged(own_id: NodeId, log: Log) -> Claim:
     """Claim that a follower keeps the entries that it acknowledges until a later term begins."""
-    return Claim(f"stored/{own}", _position(log.term, log.last), "grows", "cluster")
+    return Claim(f"stored/{own_id}", _position(log.term, log.last), "grows", "cluster")
 
 
-def counted(own: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterator[Claim]:
+def counted(own_id: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterator[Claim]:
     """Claim that each validator really has the entries that the leader counts for it. ``stored``
     maps each validator, including the leader, to the last index counted."""
     for node, index in stored.items():
         if index:
             position = _position(log.term, log.entries[min(index, log.last.index)])
-            rule: Rule = "grows" if node == own else "at-most"
+            rule: Rule = "grows" if node == own_id else "at-most"
             yield Claim(f"stored/{node}", position, rule, "cluster", waits_for_disk=False)
 
 
@@ -54,5 +57,6 @@ def proposed(entry: Entry) -> Claim:
 
 
 def _position(term: View, last: Entry) -> tuple[View, Sequence]:
-    """The pair (``term``, index of ``last``); the index is 0 if ``last`` is of an older term."""
+    """How far a node has stored the entries of ``term``, as (term, index). The index is 0 until it
+    has an entry of that term. So the pair never falls, even if a new leader truncates the log."""
     return term, last.index if last.term == term else 0

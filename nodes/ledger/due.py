@@ -1,8 +1,8 @@
 """The routine steps that a ledger waits for, such as opening the day and paying coupons.
 
-``steps_due`` reads a state and changes nothing. The simulated central bank plans before a run has a
-state, so it takes the same steps and dates straight from ``servicing``. Queued payments and matched
-trades need no step, because the ledger settles them by itself.
+A *step* is a transaction that an operator has to send. ``steps_due`` lists the steps for a ledger's
+state, and changes nothing. Queued payments and matched trades need no step, because the ledger
+settles them by itself. This list says when each step is due, and what its sender must supply.
 
 - ``DAY_OPEN``: On each business day. It needs that year's holidays, and a ``RATE_FIX`` for each
   floating coupon with an earlier record date.
@@ -87,11 +87,11 @@ def servicing(series: Series, closed: ClosedDays) -> Iterator[tuple[date, Servic
 
 
 def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
-    """The steps that are due by ``until`` or by the business day, in the order to send them.
+    """The steps that are due by ``until``, or by the open day if that is later, in sending order.
 
-    Each day that is not open yet is followed by its own steps, so a late operator catches up day by
-    day. No day is ready to open if that would pass the last date for a floating coupon's fixing,
-    or if the holidays of its year are unknown.
+    If several days have to be opened, each DAY_OPEN is followed by that day's steps. A DAY_OPEN is
+    marked as not ready (see ``DueStep.needs``) while the holidays of its year are unknown, or while
+    a floating coupon whose record date it would pass has no rate.
     """
     opened, closed = ledger.get(*kinds.DAY), ledger.closed
     first = next_business_day(opened.date, closed) if opened else ledger.genesis.first_business_day
@@ -100,23 +100,23 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
         return []
     today = opened.date if opened else first
     last = days[-1] if days else today
-    live = [
+    unredeemed = [
         series
         for series in ledger.values(kinds.SERIES)
         if not ledger.get(kinds.REDEEMED, series.id)
     ]
-    rates = [rate for series in live for rate in _rates(series, closed, today)]
+    rates = [rate for series in unredeemed for rate in _rates(series, closed, today)]
     rates.sort(key=lambda rate: rate[0])
     steps = [
         *(_opening(ledger, day, rates) for day in days),
         *_holidays(ledger, today, last),
         # Exchange rates and prices are never fixed for a past day.
-        *(_fixings(ledger, live, last) if last >= until else ()),
+        *(_fixings(ledger, unredeemed, last) if last >= until else ()),
         *(step for _, step in rates),
         *_auctions(ledger),
         *_offers(ledger, today),
         *_trades(ledger, today),
-        *(step for series in live for step in _payments(ledger, series)),
+        *(step for series in unredeemed for step in _payments(ledger, series)),
     ]
     # The role "sbp" is the central bank, which sends each step that names no other sender.
     bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == "sbp")
@@ -153,6 +153,7 @@ def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[DueStep]:
 
 
 def _opening(ledger: Ledger, day: date, rates: list[tuple[date, DueStep]]) -> DueStep:
+    """The DAY_OPEN of ``day``. ``rates`` has the missing rate fixings with their record dates."""
     if not has_calendar(ledger.reader(), day):
         return _step(day, tx.DayOpen, "HOLIDAYS_ADD first", date=str(day))
     missed = (dict(step.fields)["series"] for record_date, step in rates if record_date < day)
@@ -161,7 +162,8 @@ def _opening(ledger: Ledger, day: date, rates: list[tuple[date, DueStep]]) -> Du
 
 
 def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]:
-    """The missing rates and prices of ``day`` that issues of the ``live`` series depend on."""
+    """Yield the missing exchange rates and metal prices of ``day``. The ledger needs them to value
+    new issues of the ``live`` (unredeemed) series against the debt cap."""
     genesis = ledger.genesis
     if not genesis.policies.has_cap:
         return
@@ -179,8 +181,8 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]
 
 
 def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[date, DueStep]]:
-    """Yield (record date, step) for each floating coupon that can still be fixed. The step is due
-    when the coupon's period starts. A stated coupon is the rate of the first period."""
+    """Yield (record date, RATE_FIX step) for each floating coupon that can still be fixed. The step
+    is due when the coupon's period starts. ``coupon_e4``, if set, is the first period's rate."""
     if not series.terms or series.terms.coupon_type != "floating":
         return
     fixed = {fixing.number for fixing in series.terms.fixings or ()}
@@ -215,7 +217,7 @@ def _offers(ledger: Ledger, today: date) -> Iterator[DueStep]:
             else offer.settlement_date
         )
         if offer.status == "OPEN":
-            # A direct offer takes orders on its settlement date, and some may be on their way.
+            # A direct offer still takes orders on its settlement date, so it closes later.
             due = closing_day(offer, ledger.closed)
             yield _step(due, tx.OfferClose, offer=offer.id)
         if offer.status != "SETTLED":

@@ -1,8 +1,11 @@
 """Builds the error that asks a user what a data file's unknown columns mean.
 
-The error shows each column's commonest values and the possible *fields*, such as ``amount``, but
-proposes no answer. It also carries example answers, which the user doesn't see. *Trials* read the
-file again with those, to find any further options that it will need.
+For example, a payment log has a column "Benef.", and the reader can't tell that it holds the payee.
+The error lists each such column's commonest values, and the *fields* that it may hold, such as
+``amount``. The user answers with the option ``meanings``; ``OPEN`` marks the blanks to fill in.
+
+The error also carries guessed answers (``examples``), which the user doesn't see. The loader reads
+the file again with these guesses, so that it can report any further problems in the same message.
 """
 
 from __future__ import annotations
@@ -39,12 +42,13 @@ _WITH_DIGITS: Final = ("time", "date", "settlement_date", "amount", "paid", "rec
 def possible_fields(
     fields: list[Column], samples: Samples, read: Collection[str], options: Reading
 ) -> list[Column]:
-    """The ``fields`` that a log's unknown columns may hold, beside those that are ``read``."""
+    """Narrow down the ``fields`` to offer for the unknown columns of a log of payments or trades.
+    ``read`` are the fields whose columns are known. For other files, all fields are offered."""
     if options.parent.get("kind") != "log":
         return fields
     columns = [list(islice(filter(None, cells), _MAX_SAMPLED)) for cells in samples.values()]
     values = {cell for cells in columns for cell in cells}
-    impossible = {"role"}  # only a default
+    impossible = {"role"}  # a log has no such column; only the option ``defaults`` gives a role
 
     # A trade needs a security's name, or a second column of figures beside the amount.
     figures = sum(map(_may_be_amounts, columns))
@@ -63,7 +67,7 @@ def possible_fields(
 
 
 def _may_be_amounts(cells: Sequence[str]) -> bool:
-    """Whether a column has figures, other than a flag's digit or serial numbers."""
+    """Whether a column has numbers that are neither serial numbers nor a few repeated codes."""
     if len(cells) > 2 and all(cell.isdecimal() and len(cell) < 20 for cell in cells):
         steps = {int(later) - int(earlier) for earlier, later in pairwise(cells)}
         if steps == {1} or (len(cells) > _FEW and len(set(cells)) <= 3):
@@ -85,8 +89,11 @@ def meanings_needed(
     line: int = 0,
     codes: Codes = frozenset(),
 ) -> OptionNeeded:
-    """The question which of the ``fields`` each column holds; some must hold those ``lacking``.
-    Amounts may have the signs of the currencies ``codes``."""
+    """Build the error that asks which of the ``fields`` each column in ``samples`` holds.
+
+    ``text`` is its message, ``lacking`` are the required fields that have no column yet, and
+    ``codes`` are the scenario's currencies.
+    """
     units = {field.key: OPEN for field in lacking if field.key in ("amount", "latency")}
     question = OptionNeeded(text, line)
     question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
@@ -107,10 +114,11 @@ def meanings_needed(
 def _assignments(
     samples: Samples, fields: Sequence[Column], codes: Codes
 ) -> Iterator[dict[str, str]]:
-    """Yield ways in which trials can read columns as ``fields``, judged by the cells' form alone.
+    """Yield guesses of the form {header: field}, from the look of the cells alone.
 
-    Each column of numbers or times gets its turn. Texts stand for names: first those that share
-    values with another column, as payers and payees do, and then those with most values.
+    Each column of numbers or times is tried for each field of that type. The other fields are
+    names, and get the text columns: first those that share values with another column, as payers
+    and payees do, and then those with the most distinct values.
     """
     values = {
         header: {*cells} - {""} for header, cells in samples.items() if not counts_rows(cells)
@@ -143,9 +151,10 @@ def _assignments(
     names = sorted(
         values, key=lambda header: (header not in texts, header not in shared, -len(values[header]))
     )
-    turns = product(*(enumerate(headers[:_MAX_EXAMPLES]) for headers in figures.values()))
-    for turn in sorted(turns, key=lambda turn: sum(rank for rank, _ in turn)):
-        chosen = [header for _, header in turn]
+    # Try each combination of columns for the numbers and times, the leftmost columns first.
+    combos = product(*(enumerate(headers[:_MAX_EXAMPLES]) for headers in figures.values()))
+    for combo in sorted(combos, key=lambda combo: sum(rank for rank, _ in combo)):
+        chosen = [header for _, header in combo]
         if len({*chosen}) == len(chosen):
             yield dict(zip(dict.fromkeys((*chosen, *names)), keys, strict=False))
 

@@ -4,8 +4,13 @@ A shipped matrix is a CSV in ``scenarios/data``, ``latency-NAME.csv``, with the 
 ``to`` and ``round_trip_ms``. The figures of ``pakistan-gulf`` are estimates. A scenario may bring
 its own (``schema.MatrixLatency``).
 
-A *client* is the node through which a party sends its transactions, and a *crowd* a batch of
-identical investors.
+A *client* is the node through which a party (such as a bank) sends its transactions, and a *crowd*
+a batch of identical investors. Parties may also come from an *included* genesis file; ``merged``
+adds those to the scenario's own. ``whole`` tests that a value was parsed without errors.
+
+``meanings.stated_cities`` is set from version 4 of the scenario format, in which saving never turns
+a default city into a stated one. ``DEFAULT_NODE_CITY`` is compared with ``is``, to tell it from a
+stated city.
 """
 
 from __future__ import annotations
@@ -30,6 +35,7 @@ from scenarios.tables.genesis_spec import PartySpec
 from scenarios.values.units import UnitError, microseconds
 
 DEFAULT_CITY: Final = "karachi"
+"""The default city of clients; nodes have their own, ``DEFAULT_NODE_CITY``."""
 INSIDE_CITY_US: Final = 500
 """Default one-way latency between two nodes in the same city."""
 
@@ -61,12 +67,12 @@ def city_matrix(name: str) -> CityMatrix:
     rows = csv.DictReader(data_text(f"latency-{name}.csv").splitlines())
     # Half of a round trip, from milliseconds to microseconds.
     times = {(row["from"], row["to"]): int(row["round_trip_ms"]) * 500 for row in rows}
-    matrix, missing = _filled(times)
+    matrix, missing = _symmetric(times)
     assert not missing, f"{name} lacks {missing}"
     return matrix
 
 
-def _filled(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tuple[str, str]]]:
+def _symmetric(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tuple[str, str]]]:
     """Complete a latency matrix by symmetry; also return the city pairs without any latency."""
     cities = tuple(dict.fromkeys(city for pair in times_us for city in pair))
     one_ways_us = {(city, city): times_us.get((city, city)) or INSIDE_CITY_US for city in cities}
@@ -91,7 +97,7 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
         if place in times:
             raise UnitError(f"{pair.from_} to {pair.to} is listed twice; keep one, like the median")
         times[place] = microseconds(pair.ms * share)
-    return _filled(times)
+    return _symmetric(times)
 
 
 def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
@@ -116,7 +122,7 @@ def stated_cities(scenario: Scenario) -> list[str]:
     cities += (party.city for party in genesis.parties)
     cities += (crowd.city for crowd in genesis.crowds)
     stated = list(dict.fromkeys(filter(None, cities)))
-    # Before schema 4 of the file format, a saved scenario states the default city like any other.
+    # In older files, a lone default city may have been written by saving rather than by the user.
     may_be_default = not (scenario.meanings.stated_cities or scenario.cities)
     return [] if may_be_default and stated == [DEFAULT_NODE_CITY] else stated
 
@@ -128,7 +134,7 @@ def node_cities(scenario: Scenario) -> dict[str, str]:
 
 
 def party_cities(scenario: Scenario) -> dict[str, str | None]:
-    """Party id -> its own or inherited city; None if only a default places its client.
+    """Party id -> the city that it states or inherits; None if its client gets the default city.
 
     A party inherits its validator's city, and a crowd's investor that of its custodian.
     """
@@ -146,7 +152,7 @@ def party_cities(scenario: Scenario) -> dict[str, str | None]:
 
 
 def investor_cities(scenario: Scenario) -> dict[str, str]:
-    """Party id -> city for the investors of crowds, which get a client only if they send."""
+    """Party id -> city for the investors of crowds."""
     custodians, known = client_cities(scenario), _known_cities(scenario)
     cities: dict[str, str] = {}
     for crowd in merged(scenario).crowds:

@@ -1,14 +1,12 @@
-"""Finds what needs an open business day in a scenario that opens none.
+"""Detects a scenario that needs a calendar date, but never opens a business day.
 
-The ledger has no date until a DAY_OPEN transaction gives it one. If a scenario needs a date, the
-loader adds a ``days`` workload, or warns.
+The ledger has no date until a DAY_OPEN transaction gives it one, and refuses dated business with
+``E_DATE``. A *workload* is a source of planned transactions (*steps*). If one needs a date, the
+scenario loader adds a ``days`` workload, which opens the days, or else warns.
 
 A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
-Four rules need a day for some transactions only: a trade's settlement date, a claim's expiry, a
-series' limit on transfers within a window of days, and its holding period.
-
-No days are added to a file that opens any itself or that chainsim saved. Nor are they if it expects
-``E_DATE``, unless it has an ``issue``.
+Other transactions need a date only if they involve a trade's settlement date, a credential's expiry
+(``ClaimAdd``), a bond's limit on transfers within some days, or its minimum holding period.
 """
 
 from __future__ import annotations
@@ -40,9 +38,9 @@ from scenarios.workload.verbs import Verbs
 
 _DATED: Final = tx.types_with("dated")
 _DATE_FIELDS: Final = frozenset({"expires", "hold_days", "settlement_date"})
-_AFTER_THE_DATE: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
-"""The expected result codes that a step can get only on an open day. A step that expects another
-refusal needs no day."""
+_CODES_NEEDING_DAY: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
+"""The values of a step's ``expect_code`` that can come true only on an open day; "" expects
+nothing. A step that expects any other refusal can get it without a date."""
 
 
 def opens_days(document: Raw) -> bool:
@@ -55,19 +53,22 @@ def opens_days(document: Raw) -> bool:
 
 
 def unmet_need(document: Raw, scenario: Scenario, *, is_valid: bool) -> str:
-    """The path of a workload or step that needs a business day, although the file opens none and
-    doesn't expect that refusal; otherwise empty."""
+    """The path of the first workload or step that lacks a business day; empty if there is none.
+
+    A file that expects ``E_DATE`` lacks days on purpose. ``is_valid`` says whether the scenario
+    passed validation. If not, it can't be planned, so only the usual causes are looked for.
+    """
     if opens_days(document) or _expects_no_day(document):
         return ""
     for path, workload in entries("workload", scenario.workload, Workload):
         if workload.NEEDS_DAYS:
             return path
-        # Without days, a report or a verb that sets a holding period makes its scenario invalid.
+        # A vault's attestation and a holding period fail validation if there are no days.
         if isinstance(workload, Verbs) and not is_valid:
             for place, verb in entries(f"{path}.steps", workload.steps, Verb):
                 if (verb.attest or isinstance(verb.hold_days, int)) and not verb.typed:
                     return place
-        # Without days, a row that settles on a later day makes its scenario invalid.
+        # So does a logged trade that settles on a later day.
         if isinstance(workload, Log) and not is_valid:
             rows = entries("rows", workload.rows, LogRow)
             if any(row.is_trade and row.settlement_date not in (None, row.date) for _, row in rows):
@@ -82,7 +83,8 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
     if all(PARTY_ROLES.get(str(party.get("role"))) != "sbp" for party in parties):
         return None
     start_us = 0
-    # 24-hour days begin at midnight, but shortened ones must keep in step with a daily workload's.
+    # Compressed days must begin together with those of a daily workload. ``whole`` tests that a
+    # value was parsed without errors.
     if whole(scenario.calendar) and scenario.calendar.day != CLOCK_DAY_US:
         workloads = (load for _, load in entries("workload", scenario.workload, Workload))
         daily = (load for load in workloads if isinstance(load, Coupons | Commodity))
@@ -109,7 +111,7 @@ def _dated_steps(scenario: Scenario) -> Iterator[str]:
     limited = {id_ for id_ in rules if rules[id_].window_limit or rules[id_].hold_days}
     for index, workload in enumerate(scenario.workload):
         for step in _candidates(workload, replace(context, index=index), bool(limited)):
-            if step.expect_code not in _AFTER_THE_DATE:
+            if step.expect_code not in _CODES_NEEDING_DAY:
                 continue
             if step.type in _DATED or _rule_needs_day(body_of(step), last_day, limited, owners):
                 yield f"workload[{index}].{step.path}".removesuffix(".")
@@ -126,8 +128,9 @@ def _candidates(workload: Workload, context: Context, has_limits: bool) -> Itera
 def _rule_needs_day(
     body: tx.Body | None, last_day: date, limited: set[str], owners: dict[str, str]
 ) -> bool:
-    """Whether a transaction meets a rule that depends on the date. ``limited`` has the series with
-    a window or a holding period, and ``owners`` the owner of each account in genesis."""
+    """Whether a transaction is subject to a rule that depends on the date. ``limited`` are the
+    series with a transfer window or a holding period, and ``owners`` maps accounts to their
+    owners."""
 
     def is_limited(leg: tx.Leg) -> bool:
         has_one_owner = owners.get(leg.source, leg.source) == owners.get(leg.target, leg.target)

@@ -1,9 +1,10 @@
-"""Takes the signatures of a Byzantine coalition off the planned removal of one of its members.
+"""Makes colluding Byzantine validators refuse to sign the removal of one of their own.
 
-Removing a validator needs the signatures of a quorum, and the coalition refuses its own. But the
-plan knows a coalition only if the scenario states its members and times. Any other coalition signs,
-and then keeps the removal out of blocks. That takes no more members than refusing to sign does, so
-the removal has no better chance.
+Removing a validator needs the signatures of a quorum. A scenario's transactions are planned, with
+their signers, before the run starts. So the signatures of the *coalition* are taken off here.
+
+This works only if the scenario states the coalition's members and times in advance. A coalition
+that forms during the run does sign, but then censors the removal, which blocks it at least as well.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ from scenarios.workload.base import Opposition, Submission
 
 
 def as_signed(scenario: Scenario, submission: Submission, validators: Iterable[str]) -> Submission:
-    """The submission without the signers that oppose it. If its sender is one of them, the first
-    willing co-signer sends it, or else the first willing one of ``validators``."""
+    """Return a planned transaction without the signers that oppose it. If its sender is one of
+    them, the first willing co-signer sends it, or else the first willing one of ``validators``."""
     transaction = decode(submission.operation) if submission.type == "VALIDATOR_UPDATE" else None
     if transaction is None:
         return submission
@@ -42,7 +43,7 @@ def as_signed(scenario: Scenario, submission: Submission, validators: Iterable[s
         submission,
         party=sender,
         cosigners=tuple(willing[1:]),
-        # An approval is valid for one sender only, so the willing approvers co-sign instead.
+        # An approval (an advance signature) suits only one sender, so approvers co-sign instead.
         operation=replace(transaction, approvals=UNSET).encode(),
         opposition=Opposition(refusers, submission),
     )

@@ -6,10 +6,14 @@ Timers follow the protocol's rules, and no validator omits a step that the proto
 interrupted run fails only if it has already missed a deadline or broken a rule.
 """
 
-# The *progress bound* is computed in ``progress_bound.py``. It runs while there is a *live quorum*:
-# enough honest, running validators that no fault impairs. A *laggard* is a validator that lacks a
-# decided block. A scenario can set a stricter limit on all waits with ``expect.within``.
-# ``Diagnosis`` adds the likely cause to each violation.
+# The check follows *waits*: a client waits for the result of a request, and a *laggard* (a
+# validator that is behind) for a decided block. Three limits apply to a wait:
+# - The *progress bound* (``progress_bound.py``) runs only while there is a *live quorum*: enough
+#   honest, running validators that no fault impairs. A wait that exceeds it is *overdue*.
+# - A scenario may set its own limit, ``expect.within``, which counts from the last fault.
+# - ``expect.advisory.within`` is such a limit that only warns.
+# After the scenario's end, the simulator runs on until ``is_decided``, so that open waits get a
+# verdict. ``Diagnosis`` adds the likely cause to each violation.
 
 from __future__ import annotations
 
@@ -55,7 +59,7 @@ class Liveness(ClusterCheck):
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
         if context.within_us is None and context.advisory.within is None:
-            self.subscribes = ()  # only these deadlines need the end of a validator's wait
+            self.subscribes = ()  # block records are needed only to time laggards for these limits
         cluster, profile = self.cluster, profile_of(context.protocol)
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
@@ -70,18 +74,17 @@ class Liveness(ClusterCheck):
         """The waits that exceeded ``expect.within``: (node, request number) -> (start, end,
         diagnosis). A validator's wait has the number 0."""
         self._late_since_us = -1
-        """If the last fault lies before this time, some wait has exceeded
-        ``expect.advisory.within``, a limit that only warns."""
+        """The latest wait that exceeded the advisory limit, as its end minus that limit. The wait
+        counts only if the last fault came before this time."""
         self._next_look_us = 0
         self._remark = ""
-        """The cause of the requests that are open at the end without a verdict."""
+        """Explains the requests that are still open at the end, but not overdue."""
         self._timeout_us = 0
         """The time-out that a change of leader would take at the end of the run."""
         self._flap_us = 0
         """When a link that keeps going up and down last changed; 0 without such a link."""
         self._end_us = 0
-        """When the measured part of the run ended, without the extra time that checks may ask for;
-        0 until then."""
+        """The end of the scenario itself, without the extra time for verdicts; 0 until then."""
         self.cluster.before_change.append(self._check_deadlines)
         self.cluster.before_result.append(self._on_result)
 
@@ -106,6 +109,7 @@ class Liveness(ClusterCheck):
         self._wait_ended(record.node, record.number, since_us, record.at_us)
 
     def _wait_ended(self, node: NodeId, number: int, since_us: int, now_us: int) -> None:
+        """Compare a finished wait with the scenario's own limits, and remember it if it is late."""
         advised_us = self.context.advisory.within
         if advised_us is not None and now_us - since_us > advised_us:
             self._late_since_us = now_us - advised_us
@@ -144,7 +148,7 @@ class Liveness(ClusterCheck):
 
     def _report(self, wait: Wait, how_long: str, seen: Observation) -> None:
         """Report a wait as a violation at ``wait.now_us``."""
-        stuck = self._stuck(wait, how_long)
+        stuck = self._wait_text(wait, how_long)
         if self.cluster.is_beyond_f:
             stuck += f"; {self._no_bound()}"
         stall = self._diagnosis.stall(stuck, wait.since_us, seen)
@@ -154,7 +158,7 @@ class Liveness(ClusterCheck):
         tolerated = self.cluster.connectivity.committee.max_byzantine
         return f"no bound holds with more than {plural(tolerated, 'Byzantine validator')}"
 
-    def _stuck(self, wait: Wait, how_long: str) -> str:
+    def _wait_text(self, wait: Wait, how_long: str) -> str:
         what = f"the result of request {wait.number}" if wait.number else "its turn to send"
         what = what if wait.node in self.context.clients else "a block that others had"
         since = self.context.clock.at(wait.since_us)
@@ -170,7 +174,7 @@ class Liveness(ClusterCheck):
             return None
         node, number, since_us = min(waits, key=lambda wait: wait[2])
         wait = Wait(node, number, since_us, now_us, (node, number) in self._overdue)
-        return self._diagnosis.explain(self._stuck(wait, seconds(now_us - since_us)), wait)
+        return self._diagnosis.explain(self._wait_text(wait, seconds(now_us - since_us)), wait)
 
     # Deadlines under a live quorum
 
@@ -204,7 +208,7 @@ class Liveness(ClusterCheck):
             if connected_us is None or available_us is None:
                 continue
             start_us = max(since_us, connected_us, available_us, cluster.entry_ready_us(node))
-            # An operator can end any view, and so double the time-out that the bound rests on.
+            # A view change that an operator requests doubles the time-out, so the wait starts anew.
             asked_us = (cluster.validators[member].asked_us for member in quorum.members)
             start_us = max((start_us, *asked_us))
             # Try the cheap lower limit first, and compute the real bound only once that has passed.
@@ -246,7 +250,8 @@ class Liveness(ClusterCheck):
         return (is_over or self._only_idles()) and not self._observers.is_pending(now_us)
 
     def _only_idles(self) -> bool:
-        """Whether only empty blocks are decided, and all waiting clients are down or cut off."""
+        """Whether running on is pointless: only empty blocks are being decided, and all waiting
+        clients are down or cut off."""
         cluster = self.cluster
         return (
             self.context.conduct.empty_block_us is not None
@@ -265,8 +270,8 @@ class Liveness(ClusterCheck):
         )
 
     def _is_waiting_in_vain(self) -> bool:
-        """Whether a client waits although no message can arrive. The progress bound allows hours
-        for a lucky attempt under heavy loss, but here there is none to wait for."""
+        """Whether a client waits although the network loses every message. Heavy loss makes the
+        progress bound hours long, but with total loss there is no point in waiting that out."""
         return self.context.loses_all_messages and bool(self.cluster.servable())
 
     def _is_stuck(self, now_us: int) -> bool:
@@ -305,14 +310,14 @@ class Liveness(ClusterCheck):
             (fault.last_change_us(end.at_us) for fault in cluster.flapping), default=0
         )
         self._find_starvation(end.at_us)
-        if not end.interrupted:  # a fault may yet end, and a wait with it
+        if not end.interrupted:  # in an interrupted run, a fault might still have ended
             self._check_final_state(end)
         for finding in [finding for rules in self._rules for finding in rules.at_end(end)]:
             what = finding.text or finding.what
             self.fail(finding.at_us, finding.node, finding.height, what, finding.category)
         # ``within`` counts from the last fault, which an interrupted run may not have reached.
         if not end.interrupted:
-            self._check_within(end)  # last, so that its findings displace no others
+            self._check_within(end)  # last, because only the first few findings are kept
         self.findings.sort(key=lambda finding: finding.at_us)
         if self.findings and (stall := self.findings[0].stall):
             self.findings[0] = replace(self.findings[0], stall=self._diagnosis.with_facts(stall))
@@ -343,7 +348,7 @@ class Liveness(ClusterCheck):
         )
 
     def _find_starvation(self, now_us: int) -> None:
-        """Reclassify overdue requests as starved if others have since been served before them."""
+        """Reclassify an overdue request as starved if later requests have overtaken it since."""
         for (node, number), (index, missed) in self._overdue.items():
             if index < len(self.findings) and number in self.cluster.requests.sent.get(node, ()):
                 category, _ = self._diagnosis.classify(Wait(node, number, missed.since_us, now_us))
@@ -366,6 +371,7 @@ class Liveness(ClusterCheck):
                 self._report(Wait(node, number, since_us, done_us), how_long, seen)
 
     def _report_halt(self, end: RunEnd) -> None:
+        """Report a run that ends without a quorum, or without any validator that can lead."""
         cluster = self.cluster
         since_us = max(cluster.connectivity.halted_us or 0, cluster.block_us[cluster.top])
         since = self.context.clock.at(since_us)
@@ -420,7 +426,7 @@ class Liveness(ClusterCheck):
             seen = self._diagnosis.observe(wait)
             if seen.cause.name == Failure.CLIENT_CUT_OFF and seen.category is not Failure.LIVELOCK:
                 seen = seen._replace(category=Failure.CLIENT_CUT_OFF)
-            others = f" (with {len(unserved):,} requests open)" if unserved[1:] else ""
+            others = f" (with {len(unserved):,} requests open)" if len(unserved) > 1 else ""
             how_long = TO_THE_END + others
             if self.cluster.is_beyond_f and wait.since_us < self._end_us:
                 how_long = f"{long_duration(self._end_us - wait.since_us)}, {how_long},"
@@ -455,6 +461,7 @@ class Liveness(ClusterCheck):
         if lost := self._diagnosis.lost_clients():
             notes.append(lost)
         epochs = self.cluster.epochs
+        # A protocol that imitates Besu's QBFT gets a caveat if the validator set has changed.
         if self.context.conduct.follows_besu and (epochs.is_changing or epochs.all()[1:]):
             notes.append(
                 "the time that a change of validators takes is not Besu's: here it waits for the "
@@ -471,6 +478,7 @@ class Liveness(ClusterCheck):
         return tuple(f"{names(sorted(nodes[what]))} {what}" for what in nodes)
 
     def empty(self) -> str:
+        """The reason why the check has no verdict; empty if it has one."""
         count = len(self.cluster.servable())
         if count:
             requests = "1 request is" if count == 1 else f"{count:,} requests are"
@@ -488,9 +496,10 @@ class Liveness(ClusterCheck):
         if not times_us or self._end_us <= min(times_us):
             return ""
         length = long_duration(self._end_us - min(times_us))
-        return f" after up to {length}" if times_us[1:] else f" after {length}"
+        return f" after up to {length}" if len(times_us) > 1 else f" after {length}"
 
     def held(self) -> str:
+        """The detail text of a check that passed."""
         detail = f"{self.cluster.requests.finals:,} requests final"
         at = self.context.clock.at if self.context.clock.is_real else seconds
         if self._flap_us:

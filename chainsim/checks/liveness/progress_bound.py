@@ -14,11 +14,11 @@ client or a lagging validator:
 - A is one step of the client, plus the wait of requests for a validator's CPU.
 - p is the share of messages lost. Ordering a request takes four messages in a row.
 
-The subclasses adapt B to each protocol. A view change that an operator requests restarts the wait.
+The subclasses adapt B to each protocol; rule numbers refer to ``consensus/pbft/README.md``. A view
+change that an operator requests restarts the wait.
 
-Because the delays are measured, overload extends B, and can only violate a scenario's own limit
-``expect.within``. Queues that retransmissions fill after the last protocol step don't count, so
-they cannot hide a deadlock.
+The delays are measured in the run, so mere overload extends B and doesn't fail this check. Queues
+that retransmissions fill after the last protocol step don't count, or they could hide a deadlock.
 """
 
 from __future__ import annotations
@@ -55,8 +55,7 @@ class ProgressBound:
         return max(1, -(-len(self._context.clients) // requests_per_round))  # rounded up
 
     def progress_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
-        """The time within which ``quorum`` must serve the nodes that have waited since
-        ``since_us``.
+        """B for the ``waiting`` nodes, whose wait began at ``since_us``.
 
         Endless retransmissions in a stalled cluster must not extend this bound. So queueing counts
         only for work queued within one time-out and one retransmission round of the last step.
@@ -78,11 +77,13 @@ class ProgressBound:
         needed_us = bounds.needed_timeout_us(conditions, self.blocks_per_turn)
         timeout_us = self._grown_timeout_us(timeout_us, needed_us, since_us)
         doublings = self._failed_leaders(quorum, since_us)
-        # Validators that reach the highest round by their own timers need one doubling more.
-        doublings += not context.conduct.joins_early
+        # Some protocols don't let validators jump to a round that f+1 others have reached. Getting
+        # there by their own timers takes one more doubling.
+        if not context.conduct.joins_early:
+            doublings += 1
         if not context.conduct.resends:
             doublings += 1  # the round in which the wait began may have lost its messages for good
-            if conditions.delivery_ppm < PPM:  # and so may each later one
+            if conditions.delivery_ppm < PPM:  # on lossy links, so may each later round
                 timeout_us = max(timeout_us, cluster.timeout_us(quorum, cluster.active_us))
         bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, doublings)
         bound_us *= self._heights(quorum, since_us)
@@ -90,6 +91,7 @@ class ProgressBound:
             # An entry node outside the quorum must also fetch the block once it is decided.
             bound_us *= 2
         bound_us += conditions.with_loss(max(map(cluster.detour_us, waiting), default=0))
+        # The term 4 A: the time that a request needs to reach the validators and be processed.
         by_us = max(since_us, cluster.executed_us) + grace_us
         access_us = bounds.request_queue_us(validators, since_us, by_us)
         access_us += bounds.conditions(waiting, since_us, by_us).step_us
@@ -101,8 +103,8 @@ class ProgressBound:
         return 1
 
     def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
-        """The longer of the request and view-change time-outs once the shorter one has grown to
-        ``needed_us``. The two double together (PBFT rule 20)."""
+        """T in the formula. The request and view-change time-outs double together (PBFT rule 20),
+        so this is the longer one's value when the shorter one has reached ``needed_us``."""
         bounds = self._cluster.bounds
         return max(timeout_us, needed_us * bounds.timeout_us // bounds.min_timeout_us)
 
@@ -153,7 +155,7 @@ class RoundBound(ProgressBound):
         n = cluster.connectivity.committee.n
         is_idle = cluster.filled_us <= since_us < cluster.block_us.get(cluster.top - n, 0)
         if is_idle and self._context.conduct.max_build_us is not None:
-            return 1  # each proposer had a turn, and no other request took the room
+            return 1  # every proposer has had a turn since the wait began, and left its block empty
         # Each block decided during the wait adds one, up to ``blocks`` turns of every proposer.
         latest_heights = range(cluster.top, cluster.top - blocks * n, -1)
         return 1 + sum(cluster.block_us.get(height, 0) > since_us for height in latest_heights)

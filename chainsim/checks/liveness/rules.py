@@ -32,23 +32,23 @@ class Rules:
         """Each node's first violation during the run."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe to the trace. Called again for the extra time after the measured run."""
+        """Subscribe to the trace. Called again if the run gets extra time to recover."""
 
     def at_end(self, end: RunEnd) -> Iterable[Finding]:
         """All violations, including those that only the final state shows."""
         return self._first.values()
 
     def pending(self, end: RunEnd) -> Iterable[Pending]:
-        """The events that must still occur; without them, a longer run would have a violation."""
+        """The events that are still due at the end; a longer run without them would fail."""
         return ()
 
     def harmless(self) -> Iterable[Finding]:
-        """The departures from these rules that are no violations, because no harm has shown."""
+        """Breaches of these rules that caused no visible harm, and so don't fail the check."""
         return ()
 
 
 class ChangeRules(Rules):
-    """Judges why validators leave their views."""
+    """Base class of the rules on whether a validator had a valid cause for a view change."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound, pending: PendingWork) -> None:
         super().__init__(cluster, bound)
@@ -63,8 +63,8 @@ class ChangeRules(Rules):
         """Free the state kept for block heights up to ``last``."""
 
     def _is_early(self, timer: TimerExpired, start_us: int, timeout_us: int) -> bool:
-        """Whether a timer expired less than ``timeout_us`` after ``start_us``, although no fault of
-        the node or its clock could explain that."""
+        """Whether a timer expired less than ``timeout_us`` after ``start_us``. This is excused, and
+        so False, if the node's clock is faulty or its health has changed since the start."""
         cluster, node = self._cluster, timer.node
         # The trace may have recorded the start later than the node set its timer.
         earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)

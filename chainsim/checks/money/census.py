@@ -3,9 +3,9 @@
 The limits are on the share held abroad, the share of one investor, the number of investors, and the
 days for which an investor must hold. ``holder_limits.py`` applies them to this *census*.
 
-The audit counts from the postings of the chain's receipts, and after a recovery it recounts the
-inherited balances. The ledger's stored counts are only compared with the result. Amounts are in
-minor units.
+The census belongs to the *audit*, which checks the ledger by keeping books of its own. So it is
+built from the balance changes in the chain's receipts (or, on a recovered chain, from the inherited
+balances), and never from the ledger's own counts. Amounts are in minor units.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ def has_limits(rules: Rules) -> bool:
 
 
 class Census(msgspec.Struct):
-    """Each owner's holding of one series, over all accounts and partitions, with the totals."""
+    """Each owner's total holding of one series, over all of the owner's accounts."""
 
     home: str
     """The issuer's country."""
     owned: MutableMapping[str, int] = msgspec.field(default_factory=dict)
     abroad: int = 0
-    """The holdings of all owners from other countries, including unknown ones."""
+    """The total held by owners whose country is not ``home``, or is unknown."""
     investors: int = 0
     """The number of investors with a holding."""
 

@@ -41,22 +41,26 @@ class _Accounts(msgspec.Struct):
     """The purchases, sales and payments that concern one coupon, by account."""
 
     bought: Counter[str] = msgspec.field(default_factory=Counter)
-    """Face value bought less sold with the coupon, beyond the holding at the record date."""
+    """The face value on which each account is owed this coupon, minus its holding at the record
+    date. For example, buying with the coupon after that date adds to it, and selling subtracts."""
     deals: Counter[str] = msgspec.field(default_factory=Counter)
     """The number of deals that make up ``bought``; each may add a rounding error."""
     received: Counter[str] = msgspec.field(default_factory=Counter)
     """The gross coupon cash that each account received, minus what it passed on."""
     sides: Counter[tuple[str, str]] = msgspec.field(default_factory=Counter)
-    """By seller and buyer: the deliveries that were priced for a day in this coupon's period."""
+    """(seller, buyer) -> the number of their deals that were priced in this coupon's period."""
     seized: set[str] = msgspec.field(default_factory=set)
-    """The accounts on either side of a forced transfer that took this coupon along."""
+    """The accounts between which an authority forced a transfer that included this coupon."""
     is_paid: bool = False
     has_old_deals: bool = False
     """Whether any of the deals was made under versions 1 or 2 of the ledger's rules."""
 
 
 class Economics(MoneyProperty):
-    """Checks that buyers get the coupons they paid for, and that larger orders never get less."""
+    """Checks that buyers get the coupons they paid for, and that larger orders never get less.
+
+    The texts of ``empty`` and ``held`` say why nothing was checked, or what passed.
+    """
 
     name = "economics"
     phrase = "a buyer paid for interest that it did not get, or an allotment was unfair"
@@ -64,6 +68,7 @@ class Economics(MoneyProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._coupons: Final = defaultdict[tuple[str, int], _Accounts](_Accounts)
+        """(series, coupon number) -> the deals and payments that concern the coupon."""
         self._allotted: Final = defaultdict[str, set[tuple[int, int]]](set)
         """For each offer that is still settling, the distinct pairs (ordered, allotted)."""
         self._note = ""
@@ -91,11 +96,11 @@ class Economics(MoneyProperty):
             case OfferSettle(offer=id_):
                 yield from self._compare_orders(step, id_)
         for key, accounts in touched.items():
-            yield from self._judged(self._wrong(key, accounts), self._coupons[key].has_old_deals)
+            yield from self._report(self._mispaid(key, accounts), self._coupons[key].has_old_deals)
 
     def _deliver(self, deal: Delivery) -> Iterator[tuple[str, int]]:
-        """Record and yield each coupon that a deal gives to another account than the one that holds
-        the bonds on its record date."""
+        """Record a deal, and yield (series, number) for each coupon that it *redirects*: the side
+        that is owed the coupon is not the side that holds the bonds on the record date."""
         security = self.books.securities[deal.terms.id]
         first = _first_paid_for(deal)
         self._deals += 1
@@ -104,18 +109,19 @@ class Economics(MoneyProperty):
             self._coupons[deal.terms.id, period].sides[deal.seller, deal.buyer] += 1
         for number in {*security.coupons, *range(max(1, first - MAX_FORGONE), first)}:
             is_recorded = number in security.coupons
-            # Either the buyer paid for a coupon that is recorded for the seller, or it didn't pay
-            # for one that will be recorded for the buyer.
+            # Either the record date has passed, but the buyer paid for the coupon. Or the record
+            # date is still to come, but the buyer didn't pay for the coupon.
             if is_recorded == (number >= first):
                 accounts = self._coupons[deal.terms.id, number]
                 face = deal.face if is_recorded else -deal.face
                 accounts.bought.update({deal.buyer: face, deal.seller: -face})
                 accounts.deals.update((deal.buyer, deal.seller))
-                accounts.has_old_deals |= not deal.cum.binds
+                accounts.has_old_deals |= not deal.cum.binds  # true under rules versions 1 and 2
                 yield deal.terms.id, number
 
     def _close(self, series: str, number: int) -> set[str]:
-        """For a paid coupon, deduct what each holding earned; return the accounts to check."""
+        """Once a coupon is fully paid, deduct from ``received`` what each holding earned, so that
+        only redirected cash remains. Return the accounts to check."""
         security, accounts = self.books.securities[series], self._coupons[series, number]
         coupon = security.coupons.get(number)
         if coupon is None or not coupon.is_over:
@@ -126,14 +132,16 @@ class Economics(MoneyProperty):
         accounts.is_paid = True
         return {*accounts.received, *accounts.bought}
 
-    def _wrong(self, key: tuple[str, int], names: set[str]) -> Iterator[str]:
+    def _mispaid(self, key: tuple[str, int], names: set[str]) -> Iterator[str]:
         """Describe each account in ``names`` that got too much or too little of a paid coupon."""
         books, accounts = self.books, self._coupons[key]
         security = books.securities[key[0]]
-        for name in sorted(names - accounts.seized - {""}) if accounts.is_paid else ():
+        if not accounts.is_paid:
+            return
+        for name in sorted(names - accounts.seized - {""}):  # "" is the issuer's side of a deal
             coupon, face = security.coupons[key[1]], accounts.bought[name]
-            right = coupon_books.earned(security, coupon, abs(face)) * (1 if face > 0 else -1)
-            error = accounts.received[name] - right
+            expected = coupon_books.earned(security, coupon, abs(face)) * (1 if face > 0 else -1)
+            error = accounts.received[name] - expected
             tolerance = _tolerance(security, coupon, accounts.deals[name])
             if abs(error) > tolerance and not books.is_issuers(security, name):
                 amount = books.shown(abs(error), security.terms.currency)
@@ -153,9 +161,9 @@ class Economics(MoneyProperty):
             for (small, more), (large, less) in pairwise(pairs)
             if less < more
         )
-        return self._judged(wrong, offer.raised is None)
+        return self._report(wrong, is_old=offer.raised is None)
 
-    def _judged(self, findings: Iterable[str], is_old: bool) -> Iterator[str]:
+    def _report(self, findings: Iterable[str], is_old: bool) -> Iterator[str]:
         """Yield findings as violations, or only note them if an older rules version allows them."""
         for what in findings:
             if not is_old and self.books.rules.strict_outcomes:
@@ -163,7 +171,7 @@ class Economics(MoneyProperty):
             elif not self._note:
                 self._note = f"{what}, as ledger rules before version {RULES_V3} allow"
 
-    def _compared(self) -> int:
+    def _count_compared(self) -> int:
         """The number of deliveries whose coupon was compared with their price."""
         count = 0
         for accounts in self._coupons.values():
@@ -175,7 +183,7 @@ class Economics(MoneyProperty):
     def empty(self) -> str:
         if not self._deals:
             return "no security was sold"
-        if self._compared() or self._offers or self._note:
+        if self._count_compared() or self._offers or self._note:
             return ""
         return "no coupon was paid on a deal with a known date"
 
@@ -183,7 +191,7 @@ class Economics(MoneyProperty):
         if self._note:
             return self._note
         claims = []
-        if compared := self._compared():
+        if compared := self._count_compared():
             share = f"{compared:,} of {plural(self._deals, 'sale')} compared"
             claims.append(f"{share}: the coupons went to the side that paid for them")
         if self._offers:
@@ -195,7 +203,11 @@ class Economics(MoneyProperty):
 
 
 def _first_paid_for(deal: Delivery) -> int:
-    """The number of the first coupon that the buyer paid for, judging by the cash if possible."""
+    """The number of the first coupon that the buyer paid for.
+
+    If the clean price is known, pick the coupon whose accrued interest best explains the cash.
+    Otherwise trust ``deal.cum.first``, the first coupon according to the deal's terms.
+    """
     if deal.clean is None:
         return deal.cum.first
     series, dates = deal.terms, terms.periods(deal.terms)

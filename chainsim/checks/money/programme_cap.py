@@ -27,7 +27,11 @@ from chainsim.support.text.amounts import amount
 
 
 class ProgrammeCap(MoneyProperty):
-    """Checks that outstanding securities, valued at their issue rates, stay within the cap."""
+    """Checks that outstanding securities, valued at their issue rates, stay within the cap.
+
+    The cap is the issuer's debt limit in US dollars. ``self.books`` is the check's own record of
+    all balances. The texts of ``empty`` and ``held`` say why nothing was checked, or what passed.
+    """
 
     name = PROGRAMME_CAP
     phrase = "more was issued than the programme allows"
@@ -43,15 +47,16 @@ class ProgrammeCap(MoneyProperty):
             return "the market has no cap"
         if self._highest or self.books.opening_cents or self.books.programme_cents:
             return ""
-        return f"nothing counts towards a programme{self._outside()}"
+        return f"nothing counts towards a programme{self._uncounted_note()}"
 
     def held(self) -> str:
         highest = _dollars(max(self._highest, self.books.opening_cents))
         cap = _dollars(self.books.policies.programme_cap_cents or 0)
-        return f"at most {highest} outstanding, the cap is {cap}{self._outside()}"
+        return f"at most {highest} outstanding, the cap is {cap}{self._uncounted_note()}"
 
-    def _outside(self) -> str:
-        """A remark on the opening holdings that the figure leaves out; empty if there are none."""
+    def _uncounted_note(self) -> str:
+        """A remark that names the series whose opening holdings don't count towards the cap,
+        because the scenario gives them no dollar rate (``per_usd``). Empty if there are none."""
         books = self.books
         unrated = {balance.asset for balance in books.genesis.balances if not balance.fx_rate_e4}
         series = sorted(unrated & books.securities.keys())
@@ -69,16 +74,16 @@ class ProgrammeCap(MoneyProperty):
             return
         for asset, moved in changes.items():
             self._move(step, asset, moved)
-        counted = dict(step.receipt.data).get("programme_cents")
-        if counted is not None:
-            self._highest = max(self._highest, int(counted))
-            yield from miscounted(books, int(counted))
+        ledger_cents = dict(step.receipt.data).get("programme_cents")
+        if ledger_cents is not None:
+            self._highest = max(self._highest, int(ledger_cents))
+            yield from miscounted(books, int(ledger_cents))
 
     def _move(self, step: AuditStep, asset: str, moved: Counter[str]) -> None:
         """Update each account's US-cent share of the programme after an issue or transfer."""
         books = self.books
-        # ``value`` collects what is newly issued and what the senders give up. The receivers share
-        # it.
+        # Senders give up their cents in proportion to the quantity sent. These cents and the value
+        # of any new issue go to the receivers. Without receivers, the quantity was burned.
         value = Fraction(step.unit_cents * max(0, moved.total()))
         for account, delta in moved.items():
             if delta < 0:

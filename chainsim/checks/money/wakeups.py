@@ -1,10 +1,12 @@
 """Remembers why queued payments and matched trades wait, so the audit retries only what it must.
 
-After each block, the audit (``queues.py``) verifies that nothing which could settle was left
-waiting. Trying every item each time would be slow. So ``Alarms`` lets an item sleep until an event
-occurs, and ``Lines`` narrows down the payments that a change can have made payable.
+The *audit* checks the ledger against books of its own. After each block, it verifies that nothing
+which could settle was left waiting (``queues.py``). Trying every item each time would be slow, so
+two helpers pick the items worth trying. Picking too many only costs time.
 
-Everything here follows the audit's own model, not the ledger. Waking too much only costs time.
+- ``Alarms`` lets an item sleep until an event occurs, such as a balance reaching some amount.
+- ``Lines`` finds the queued payments that may settle together by *netting*, as when A owes B 10 and
+  B owes A 10, although neither has any cash.
 """
 
 from __future__ import annotations
@@ -65,11 +67,11 @@ class _Debtor:
 
 
 class Lines:
-    """The queued payments of each payer, and the queue positions that changed since the last try.
+    """The queue of payments of each payer, and where each has changed since the last attempt.
 
-    If nothing could settle at the last try, any set that can settle now must include a payment at
-    or after a changed position. Its other payments come from that payer's direct or indirect
-    payees.
+    After an attempt, nothing more can settle. So a set of payments that can settle now must include
+    one at or after a changed position. The rest of the set is paid by that payer's direct or
+    indirect payees, so only their queues need to be searched.
     """
 
     def __init__(self) -> None:
@@ -78,6 +80,7 @@ class Lines:
         self._debtors: Final[dict[Holding, _Debtor]] = {}
 
     def join(self, payer: Holding, payee: Holding, place: Position, id_: str, amount: int) -> None:
+        """Add a payment to its payer's queue."""
         debtor, creditor = (self._debtors.setdefault(key, _Debtor(key)) for key in (payer, payee))
         insort(debtor.debts, (place, id_, amount, creditor))
         debtor.surplus -= amount
@@ -85,6 +88,7 @@ class Lines:
         self.wake(payer, place)
 
     def leave(self, payer: Holding, place: Position) -> None:
+        """Remove a payment from its payer's queue."""
         debtor = self._debtors[payer]
         _, _, amount, creditor = debtor.debts.pop(bisect_left(debtor.debts, (place,)))
         debtor.surplus += amount
@@ -92,6 +96,7 @@ class Lines:
         self.wake(payer, place)
 
     def wake(self, payer: Holding, place: Position = (0, 0)) -> None:
+        """Mark a payer's queue as changed from ``place`` on; by default from its front."""
         if payer in self._debtors:
             self.changed[payer] = min(place, self.changed.get(payer, place))
 
@@ -111,7 +116,7 @@ class _Trial:
         self._balances: Final = balances
         self._cash: Final[dict[_Debtor, int]] = {}
         self._losses = defaultdict[_Debtor, int](int)
-        """The income of removed payments that is not yet subtracted from ``_cash``."""
+        """Payer -> its income from removed payments that is not yet deducted from ``_cash``."""
         self.lengths: Final[dict[_Debtor, int]] = {}
         """For each payer, how many of its first payments have not been removed."""
         self.found: Final[set[_Debtor]] = set()
@@ -137,7 +142,7 @@ class _Trial:
 
     def _strike(self) -> None:
         """Drop the last payments of overdrawn payers, and note what their payees lose by that."""
-        losses, further = self._losses, defaultdict[_Debtor, int](int)
+        losses, next_losses = self._losses, defaultdict[_Debtor, int](int)
         for payer, loss in losses.items():
             if payer not in self.lengths:
                 self.lengths[payer] = len(payer.debts)
@@ -147,6 +152,6 @@ class _Trial:
                 length -= 1
                 _, _, amount, payee = payer.debts[length]
                 cash += amount
-                further[payee] += amount
+                next_losses[payee] += amount
             self._cash[payer], self.lengths[payer] = cash, length
-        self._losses = further
+        self._losses = next_losses

@@ -35,7 +35,7 @@ SHOWN_CHARACTERS: Final = 120
 """A finding abbreviates longer keys and values."""
 
 _LEMMA: Final = re.compile(r"[A-Za-z_-]*")
-"""Matches the start of a claim's key, before its term or index: the finding's category."""
+"""Matches the first word of a claim's key, such as "vote" in "vote/4", to group findings."""
 _FORBIDDEN: Final = {
     "same": "another",
     "grows": "a smaller",
@@ -46,7 +46,12 @@ _FORBIDDEN: Final = {
 
 
 class Claims(Check):
-    """Compares each claim with the one that is stored for its key, or with the votes for it."""
+    """Compares each claim with the one that is stored for its key, or with the votes for it.
+
+    A *vote* is a node's first claim for a key. For example, ``backed`` on "vote/4" = "v2" holds if
+    a quorum has claimed that value for that key. The trace is ``lossless`` in a simulation, but not
+    if it was merged from real processes.
+    """
 
     name = "claims"
     phrase = "a validator broke a rule that its protocol states about itself"
@@ -62,8 +67,9 @@ class Claims(Check):
         self._killed: Final[set[NodeId]] = set()
         """The real processes that were stopped, whose last votes may be missing from the trace."""
         self._postponed: Final[list[Claimed]] = []
-        """Claims without a quorum so far, whose votes or committee the trace may show late."""
+        """Quorum claims that lacked votes when they were made, and are judged again at the end."""
         self._rules: Final[Counter[str]] = Counter()
+        """The number of claims seen, by rule."""
         self._has_forgotten = False
         self._height = 0
         """The last block from which ``_epochs`` has learnt; each is read only once."""
@@ -91,7 +97,7 @@ class Claims(Check):
             self._killed.add(record.node)
 
     def has_failed_for_good(self) -> bool:
-        # A postponed claim may still give an earlier finding.
+        # Wait for postponed claims, since one of them may turn out to be the earliest violation.
         return bool(self.findings) and not self._postponed
 
     def at_end(self, end: RunEnd) -> None:
@@ -122,7 +128,7 @@ class Claims(Check):
                 self._has_forgotten = True
 
     def _count_votes(self, record: Claimed, *, is_final: bool) -> None:
-        """Check a claim about a quorum. It names no epoch, so any committee so far may back it."""
+        """Check a claim that relies on a quorum. A quorum of any validator set so far will do."""
 
         def matches(vote: Claimed) -> bool:
             is_equal = is_same(vote.claim.value, record.claim.value)
@@ -182,6 +188,7 @@ class Claims(Check):
         """Whether two claims of different values break the rule of the later one."""
         rule, old, new = later.claim.rule, earlier.claim.value, later.claim.value
         try:
+            # ``at-most`` forbids a larger value; the other ordered rules forbid a smaller one.
             return rule in ("same", "backed") or is_below(new, old) != (rule == "at-most")
         except TypeError:
             raise IncomparableClaims(

@@ -1,12 +1,11 @@
-"""The size bound of every pool, cache and index in a validator or client (PBFT rule 32).
+"""Checks that no pool, cache or index in a validator or client leaks memory (PBFT rule 32).
 
 The check ``bounded-memory`` calls ``excesses`` on running nodes, so this module reads their private
-attributes on purpose. A ``Bound`` has the containers by name, a phrase that completes "it must hold
-…", and a test that gets each container (``t`` in the lambdas, for table).
+attributes on purpose. Each rule is written as ``Bound({name: container}, text, test)``. The text
+completes the message "its table NAME must hold …", and the test gets the container as ``t``.
 
-A replica reports the bounds of its own containers; see ``consensus.common.self_checks.containers``.
-``tests/unit/checks/test_containers.py`` walks the nodes' objects, and fails for a container that
-has neither a bound nor an exemption.
+The consensus replica inside a validator supplies its own bounds, by its method ``containers``.
+``tests/unit/checks/test_containers.py`` fails for any container without a bound or an exemption.
 """
 
 from __future__ import annotations
@@ -36,8 +35,8 @@ from nodes.validator import Validator
 
 
 def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
-    """Describe each container of ``node`` that exceeds its size bound. Bounds that hold only after
-    pruning are checked only if ``pruned`` is set."""
+    """Describe each container of ``node`` that exceeds its bound. ``pruned`` says that a checkpoint
+    has become stable since the node booted; some bounds apply only from then on."""
     for bound in bounds_of(node, limits):
         if bound.when_pruned and not pruned:
             continue
@@ -49,26 +48,27 @@ def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
 def bounds_of(node: object, limits: Limits) -> list[Bound]:
     """The bounds that apply to ``node``; none for other kinds of nodes, or a halted validator."""
     if type(node) is Client:
-        return list(_of_client(node, limits))
-    if type(node) is EntryClient:
+        return list(_client_bounds(node, limits))
+    if type(node) is EntryClient:  # a client that sends its requests through one node at a time
         routes = {"sent_through": node._sent_through, "tried_here": node._tried_here}
-        own = Bound(routes, "only open requests", lambda t: set(t) <= node._outstanding.keys())
-        return [*_of_client(node, limits), own]
+        routing = Bound(routes, "only open requests", lambda t: set(t) <= node._outstanding.keys())
+        return [*_client_bounds(node, limits), routing]
     if not isinstance(node, Validator) or node.halted:
         return []
     ledger = LedgerFacts(
         is_party=lambda id_: node.ledger.get(PARTY, id_),
         is_executed=lambda client, n: node.ledger.cached_reply(client, n) is not None,
     )
-    bounds = [*_of_pool(node.mempool, limits), *_of_validator(node, limits, ledger)]
-    # A subclass may keep other state, so it doesn't inherit the bounds of its protocol.
+    bounds = [*_pool_bounds(node.mempool, limits), *_serving_bounds(node, limits, ledger)]
+    # Only a class that defines ``containers`` itself is checked: a subclass may keep other state.
     if isinstance(node.replica, Replica) and "containers" in vars(type(node.replica)):
-        bounds += _emptied_by_replica(node, node.replica.core, ledger)
+        bounds += _pruning_bounds(node, node.replica.core, ledger)
         bounds += node.replica.containers(ledger)
     return bounds
 
 
-def _of_pool(pool: Mempool, limits: Limits) -> Iterator[Bound]:
+def _pool_bounds(pool: Mempool, limits: Limits) -> Iterator[Bound]:
+    """Yield the bounds of the mempool, which has a queue of waiting requests for each client."""
     queues = pool._queues.values()
     sizes = [len(queue.waiting) for queue in queues]
     yield Bound(
@@ -112,7 +112,9 @@ def _index(name: str, index: object, expected: object) -> Bound:
     return Bound({f"pool.{name}": index}, text, lambda t: t == expected)
 
 
-def _of_validator(node: Validator, limits: Limits, ledger: LedgerFacts) -> Iterator[Bound]:
+def _serving_bounds(node: Validator, limits: Limits, ledger: LedgerFacts) -> Iterator[Bound]:
+    """Yield the bounds on the replies, proofs and state snapshots that a validator keeps to serve
+    others. A snapshot is not pruned while a node that downloads it holds a *lease* on it."""
     responder, proofs = node._responder, node._responder.proofs
     yield at_most("responder.replies", responder._replies, limits, "replies_kept")
     yield Bound(
@@ -136,8 +138,9 @@ def _of_validator(node: Validator, limits: Limits, ledger: LedgerFacts) -> Itera
     yield per_peer("responder.proofs.answers.given", proofs._answers._given, QUESTIONS_PER_INTERVAL)
 
 
-def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
-    """Yield the bounds on a validator's containers that PBFT and QBFT must prune."""
+def _pruning_bounds(node: Validator, core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
+    """Yield the bounds that depend on the replica: PBFT and QBFT must drop executed requests, and
+    old blocks and snapshots. ``core.stable`` is the sequence of the last stable checkpoint."""
     pool, store, retained = node.mempool, node.snapshots, core.parameters.retained_blocks
     yield Bound(
         {"pool.queues": pool._queues},
@@ -149,7 +152,7 @@ def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Ite
         "no executed request",
         lambda t: not any(ledger.is_executed(*request) for request in t),
     )
-    # A peer or observer can *lease* a checkpoint while it fetches it, which keeps older blocks.
+    # During a lease, extra blocks are kept. Their *weight* counts blocks plus transactions.
     is_leased = store.leased or node._responder.proofs.leased
     spare = core.limits.backlog_kept + node.ledger.size if is_leased else 0
     yield Bound(
@@ -173,7 +176,8 @@ def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Ite
     yield only_in_transfer(core, {"store.entries": store._entries, "store.replies": store._replies})
     yield only_in_transfer(core, {"store.earlier": store._earlier})
     if store._held and node._file.leaves_out(store._held.peekitem()[0]):
-        return  # the base of the next delta is an older snapshot, which may be pruned here
+        return  # the newest snapshot isn't written to the file, so the bound below doesn't apply
+    # The file stores each snapshot as a delta, and remembers only the last one to compute the next.
     newest = store._held.peekitem()[1].trees if store._held else node._file._opening
     yield Bound(
         {"file.last": node._file._last},
@@ -182,7 +186,7 @@ def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Ite
     )
 
 
-def _of_client(node: Client, limits: Limits) -> Iterator[Bound]:
+def _client_bounds(node: Client, limits: Limits) -> Iterator[Bound]:
     yield at_most("queued", node._queued, limits, "client_queue")
     text = "nothing that fits the window"
     yield Bound({"queued": node._queued}, text, lambda t: not (t and node._has_room()))

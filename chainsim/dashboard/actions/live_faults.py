@@ -98,30 +98,30 @@ def _behaviour(letter: str, kind: type[Behaviour]) -> LiveFault:
 SOLO_BEHAVIOURS: Final = tuple(
     kind for kind in BEHAVIOURS.values() if not kind.NEEDS_PARTNER and Packet not in kind.NEEDS
 )
-"""The behaviours that one validator can take up during a run. Partners, and the forgery of an
-external protocol's packets, must be declared in a scenario file."""
+"""The behaviours that the menu can start. Those that need a second attacker, or that forge the
+packets of a protocol in another process, can only be set up in a scenario file."""
 
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
     _behaviour(ascii_letters[place], kind) for place, kind in enumerate(SOLO_BEHAVIOURS)
 )
-"""The menu of behaviours. Capital letters follow the small ones."""
+"""The menu of behaviours, with the keys a to z and then A to Z."""
 
 
 def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
-    """The entries of ``LIVE_BEHAVIOURS`` that apply to a protocol; none if it has only crashes."""
+    """The entries of ``LIVE_BEHAVIOURS`` for a protocol; none if it tolerates only crashes."""
     if protocol.fault_model == "crash":
         return ()
     entries = zip(SOLO_BEHAVIOURS, LIVE_BEHAVIOURS, strict=True)
     return tuple(
         msgspec.structs.replace(entry, label=protocol.say(entry.label))
         for kind, entry in entries
-        # The messages of an opaque protocol can't be parsed, so no behaviour can read them.
+        # chainsim can't parse the messages of an *opaque* protocol, so no behaviour can read them.
         if not (protocol.opaque and kind.READS_MESSAGES)
     )
 
 
 CUTTING: Final = tuple(fault for fault in FAULTS.values() if fault.CUTS_LINKS)
-"""Link faults that are ended by reconnecting a validator."""
+"""The kinds of fault that cut links. The menu entry "isolate" can end them."""
 
 
 class FaultSwitch:
@@ -140,11 +140,11 @@ class FaultSwitch:
         name = city_name(choice.city) or shown_node(node)
         if isinstance(fault, ByzantineFault) and node not in corruptible(run.scenario):
             raise Refused(f"{node} can't be made Byzantine: it began as an observer")
-        index, when = self._running(fault), run.model.info.clock.at(at_us, exact=True)
+        index, when = self._active_index(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:
             run.end_live(index)
             return f"{kind_of(fault)} of {name} ends at {when}"
-        # The keys for crash and isolate also end such a state if the scenario has caused it.
+        # If the scenario itself took the node down or cut it off, these two entries undo that.
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
             self._start(node, at_us)
             return f"{name} boots at {when}"
@@ -153,7 +153,7 @@ class FaultSwitch:
         run.inject(fault)
         return f"{kind_of(fault)} of {name} from {when} on{self.warning(fault)}"
 
-    def _running(self, fault: Fault) -> int | None:
+    def _active_index(self, fault: Fault) -> int | None:
         """Find a fault that was injected from the dashboard, has no end yet, and differs from
         ``fault`` only in start time. Return its index in the scenario's faults, or None."""
         run = self._run
@@ -162,6 +162,7 @@ class FaultSwitch:
             known = run.scenario.faults[index]
             endless = known.until is None and known.length_us() is None
             if endless and msgspec.structs.replace(known, at=fault.at) == fault:
+                # A crash whose node has been restarted since is over, although it has no end time.
                 return None if index in revived_crashes(run.model.history) else index
         return None
 
@@ -196,7 +197,8 @@ class FaultSwitch:
         if declared(scenario).fault_model == "crash":
             words = ": outside the fault model, which has only crashes; safety may break"
             return words if fault.exceeds_crash_model() else ""
-        # A control run is one that exceeds the tolerated faults, and so may violate safety.
+        # Check each validator set of the run. The message calls a run with too many Byzantine
+        # validators a *control run*, because it is expected to be able to violate safety.
         for members, _ in committees(scenario):
             count = hostile_count(scenario, members)[0]
             tolerated = max_faulty(len(members), declared(scenario).fault_bound)

@@ -1,9 +1,13 @@
 """Keeps the state of the dashboard's user interface, and assembles each frame from the panels.
 
-The Tab key cycles through *views*. The opening view has a fixed grid; the market and consensus
-views are arranged by ``layout``. An *overlay*, such as the help, replaces all panels. The *lanes*
-are the validators' timelines. A *ballot* is the voting on one block in one consensus view, and is
-shown as a table or as a *waterfall* of bars. A *verb* is a typed action such as ``pay``.
+The dashboard is a terminal UI that plays a simulated run. The subclass ``Controls`` maps keys to
+the methods here. ``scene`` gathers the data to show, and ``frame`` draws it.
+
+- The Tab key cycles through *views*. The first (*opening*) view has a fixed grid of panels; the
+  market and consensus views are arranged by ``layout``.
+- An *overlay*, such as the help, replaces all panels. The *lanes* are the validators' timelines.
+- A *ballot* is the voting on one block in one consensus view, shown as a table or as a *waterfall*
+  of bars. A *verb* is an action such as ``pay`` that the user types.
 """
 
 from __future__ import annotations
@@ -48,7 +52,7 @@ MIN_PANEL_ROWS: Final = 3
 LOG_STEP: Final = 10
 """The lines by which one key press scrolls the event log."""
 ROWS_PER_RECEIPT: Final = 15
-"""The footer shows the result of one typed verb for each this many rows of the screen."""
+"""The footer shows the results of typed verbs: one result per this many rows of screen height."""
 ZOOM_FACTOR: Final = 3
 MIN_ZOOM_US: Final = 50_000
 """The shortest time that the lanes cover, which is about that of one block."""
@@ -80,9 +84,9 @@ class Display:
         self._shows_block = True
         """Whether the latest frame had a block's waterfall or votes."""
         self._opened: BlockRow | None = None
-        """The block of the overlay, which stays while the run goes on."""
+        """The block that the overlay "block" shows. It is kept here while the run moves on."""
         self._shown: tuple[str, Callable[[int], list[list[Row]]]] | None = None
-        """The title of the page that ``show`` has opened, and its rows for a width."""
+        """For the overlay "page": its title, and a function that lays it out for a width."""
         self._overlay = ""
         self._page = 0
         """Page of the overlay, taken modulo its page count."""
@@ -102,8 +106,9 @@ class Display:
         self._keys: list[tuple[str, str]] = []  # each key of the help, with its description
 
     def holds_clock(self) -> bool:
-        """Whether the run waits while the user reads or types. At a fixed speed, it goes on
-        behind a validator's details and an opened block."""
+        """Whether the simulation should pause because the user is reading or typing. The overlays
+        "detail" and "block" pause it only at automatic speed. Real processes never pause, nor does
+        a jump to another time (``run.goal``)."""
         if self.run.REAL or self.run.goal is not None:
             return False
         is_reading = self._overlay in ("help", "menu", "page") or (
@@ -150,7 +155,7 @@ class Display:
     def toggle_votes(self) -> None:
         """Switches between a block's waterfall and its table of votes."""
         self._shows_votes = not self._shows_votes
-        if not self._shows_block:  # every screen makes room for a selected block
+        if not self._shows_block:  # selecting a block makes any view show it
             self.select_block(0)
 
     def open_block(self) -> None:
@@ -175,7 +180,7 @@ class Display:
 
     def show(self, words: list[str]) -> None:
         """Opens a page of ``chainsim show`` for the present state. Raises ``Refused``."""
-        # Its modules would slow down the start of every dashboard.
+        # Imported late, because this import would slow down the start of every dashboard.
         from chainsim.dashboard.actions.browsing import page_of
 
         page = page_of(self.run, self._collector.fork(self.run, is_idle=True), words)
@@ -226,8 +231,7 @@ class Display:
             return [(0, 0, width, ((words, ""),))]
         scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
         grid = grid_of(width, height, self._first_nodes)
-        # The opening view gives way to an overlay, to the filtered event log, and to a selected
-        # block for which its grid has no place.
+        # Use the grid unless an overlay, the filtered event log or a selected block needs the room.
         is_displaced = self._overlay or scene.filter or (scene.chosen and not grid.has_waterfall)
         self._shows_grid = self.tab == scene.info.tabs[0] and not is_displaced
         bottom = footer(scene, width, closes_frame=self._shows_grid)[1 - height :]

@@ -141,7 +141,7 @@ class _Replay:
             for event in step.events:
                 self._apply(number, host, event)
             self._collect()
-            yield step, self._fault()
+            yield step, self._violation()
 
     def is_dead(self) -> bool:
         """Whether the replicas are deadlocked, assuming that no more messages arrive."""
@@ -163,7 +163,7 @@ class _Replay:
             )
         host.receive(message)
 
-    def _fault(self) -> str:
+    def _violation(self) -> str:
         """Describe the first safety violation in the present state; "" if there is none."""
         hosts = list(self._hosts.values())
         for place, host in enumerate(hosts):

@@ -1,16 +1,15 @@
-"""Draws the forged messages (*lies*) of the Byzantine nodes, in one random run of a protocol alone.
+"""Forges the messages (*lies*) of Byzantine nodes, in a fuzzing run of a user's consensus protocol.
 
-A random value is nearly always refused by a receiver's first test. So a lie mostly *joins* the
-liar's message with parts of an earlier true one: a new proposal gets an old certificate, or a
-report gets an old lock. Such a lie goes to all receivers, the liar included, whose own code then
-votes for it.
+Receivers refuse nearly all random values. So a lie is usually the liar's true message with some
+fields copied from an earlier one: for example, a new proposal with an old certificate. It mostly
+goes to all nodes including the liar, whose unmodified code then votes for it.
 
 A correct receiver ignores an invalid message. Several lies can therefore precede the true message,
 and each tests another rule in the same state.
 
-A ``Change`` is a field's name, with the message to copy it from or the name of an operation. A
-*phase* is all messages of one kind in one round, a *token* is a value to be decided, and the
-*secret* is a decision that only one honest node knows.
+A ``Change`` is (field name, the message to copy it from or the name of an operation). A *phase* is
+all messages of one kind in one round, and a *token* is a value to be decided. ``has_secret`` means
+that just one honest node has decided so far, which is when a lie is most likely to cause a fork.
 """
 
 from __future__ import annotations
@@ -31,8 +30,7 @@ from nodes.byzantine.forging.signed_parts import containers
 from scenarios.support.rng import Stream
 
 MAX_PHASES: Final = 3
-"""The maximum number of phases of each kind with lies. A lie costs as much as tens of
-deliveries."""
+"""For each kind of message, the maximum number of phases with lies, which are slow to build."""
 BUILDS: Final = ("own-repeated", "own-alone", "own-added", "own-first", "below-quorum")
 """The names of the ways to build a false certificate."""
 
@@ -41,7 +39,7 @@ Told = tuple[Message, int]
 
 
 class Liar:
-    """Chooses lies for all Byzantine processes of a kernel."""
+    """Chooses the lies of all Byzantine processes in a run. ``kernel`` executes that run."""
 
     def __init__(self, kernel: Kernel, moves: Moves, stream: Stream) -> None:
         self._kernel: Final = kernel
@@ -50,14 +48,16 @@ class Liar:
         self._lies: Final = Lies(kernel)
         self._affected: Final[dict[str, bool]] = {}
         self._told: Final[dict[tuple[str, int, int, str], tuple[list[Told], bool]]] = {}
+        """(liar, index, round, kind) -> the result of ``before`` for that phase."""
         self._phases: Final[Counter[str]] = Counter()
 
     def renew(self) -> None:
-        """Allow as many lies again."""
+        """Reset the counts that ``MAX_PHASES`` limits."""
         self._phases.clear()
 
     def before(self, liar: Process, true: Message, has_secret: bool) -> tuple[list[Told], bool]:
-        """The lies that precede a message, and whether their receivers miss the true one."""
+        """Return the lies to send before the message ``true``, and whether to withhold the true
+        message from their receivers."""
         stream, moves = self._stream, self._moves
         if not moves.lying or (moves.waits_for_secret and not has_secret):
             return [], False
@@ -73,24 +73,23 @@ class Liar:
         self._phases[true.kind] += 1
         count = stream.between(3, 5) if has_secret else stream.between(1, 2)
         variants = [self._changes(liar, true) for _ in range(count)]
-        told = []
+        lies = []
         for changes in sorted(variants, key=lambda variant: self._mildness(true, variant)):
             if changes and (lie := self._lies.tell(liar, true, changes)):
-                told.append((lie, self._receivers(liar)))
-        self._told[phase] = told, stream.chance(25 * PERCENT)
+                lies.append((lie, self._receivers(liar)))
+        self._told[phase] = lies, stream.chance(25 * PERCENT)
         return self._told[phase]
 
     def _mildness(self, true: Message, changes: list[Change]) -> tuple[bool, int]:
-        """The sort key of lies. A receiver takes the first valid one, so a harmless one must not
-        come first. Lies that replace a whole structure go first, and among them those that copy
-        from the oldest message."""
+        """The sort key that puts drastic lies first, since a receiver acts on the first valid one.
+        Replacing a whole structure is most drastic, and then copying from an older message."""
         values = self._lies.read(true).values
         changes_part = any(isinstance(values[name], dict | list) for name, _ in changes)
         ages = [origin.step for _, origin in changes if isinstance(origin, Message)]
         return not changes_part, min(ages, default=true.step)
 
     def _is_affected(self, kind: str) -> bool:
-        """Whether this run lies in messages of a kind. The others keep the run going."""
+        """Whether this run forges messages of this kind. The others let it make progress."""
         if kind not in self._affected:
             self._affected[kind] = self._stream.chance(60 * PERCENT)
         return self._affected[kind]
@@ -106,7 +105,7 @@ class Liar:
     def _changes(self, liar: Process, true: Message) -> list[Change]:
         """Draw the changes of one lie."""
         stream, reading = self._stream, self._lies.read(true)
-        changes = self._joined(liar, true) if stream.chance(70 * PERCENT) else []
+        changes = self._copied_fields(liar, true) if stream.chance(70 * PERCENT) else []
         if stream.chance(30 * PERCENT if changes else 70 * PERCENT):
             changes += self._new_tokens(reading, changes)
         if stream.chance(25 * PERCENT):
@@ -115,7 +114,7 @@ class Liar:
             changes += self._other_number(true)
         return changes
 
-    def _joined(self, liar: Process, true: Message) -> list[Change]:
+    def _copied_fields(self, liar: Process, true: Message) -> list[Change]:
         """Take some fields from an earlier message, but stay in the true message's round."""
         stream, reading = self._stream, self._lies.read(true)
         known = [message for message in self._kernel.known[liar.id] if message is not true]
@@ -137,7 +136,8 @@ class Liar:
         for name in stream.sample(outer, count):
             inner = [field for field in paths if _is_inside(paths[field], [paths[name]])]
             kept = [field for field in inner if not _is_label(reading.values[field], true)]
-            # A certificate is only valid whole. A block must keep its round, and so is taken apart.
+            # Copy a certificate whole. If the field contains the round, as a block does, copy only
+            # its other parts, so that the message stays in its round.
             if (kept == inner and stream.chance(85 * PERCENT)) or not inner:
                 names.append(name)
             else:

@@ -1,8 +1,14 @@
-"""Draws who hears whom in each round and phase, for one random (*blind*) run of a protocol alone.
+"""Decides at random which messages get through, in a fuzzing run of a consensus protocol.
 
-A *phase* is all messages of one kind in one round, and a sender's *audience* is the processes that
-hear it. A Byzantine validator may run as two processes, *twins*. Sets of processes are bit masks,
-because every message is tested against several.
+The run is *blind*: its adversary doesn't read the messages. It begins with some *stormy* rounds, in
+which messages are lost or late, and goes on with calm ones. ``Moves`` has the run's probabilities.
+Two choices apply to each message:
+
+- The sender's *audience* is the processes that hear it in this round, as under a partition.
+- A ``Fate`` adds losses or delays to one *phase*, which is all messages of one kind in one round.
+
+A Byzantine validator may run as *twins*: two honest processes with one key, which contradict each
+other if they hear different things. Sets of processes are bit masks, for speed.
 """
 
 from __future__ import annotations
@@ -29,7 +35,8 @@ class Fate(NamedTuple):
     reach: int = EVERYONE
     """The messages of ``senders`` reach only these processes."""
     hidden_phases: int = 0
-    """If above 0, the phase reaches just one node, which is then unheard for this many phases."""
+    """If above 0, the phase is *hidden*: only one node gets it, and nobody hears that node for this
+    many phases. That node thus knows something, such as a decision, that the others don't."""
     hides_sender: bool = False
     """Whether that node is the phase's first sender, rather than any receiver."""
     deafens: bool = False
@@ -73,9 +80,11 @@ class Rounds:
         self._until_hiding: Final[dict[int, int]] = {}
         """For each round, the number of new phases up to the one that is hidden."""
         self._hidden_kind: str | None = None
+        """With ``moves.hides_alike``: the kind of phase that is hidden again in later rounds."""
         self._last_speaker: Final[dict[str, Process]] = {}
         self._partition: dict[str, int] = {}
         self._twin_masks: dict[str, tuple[int, int]] = {}
+        """Twin's name -> (its audience, its own bit if it hears nothing or else 0)."""
 
     def redraw(self) -> None:
         """Forget all choices, so that a round which they have blocked can go on."""
@@ -99,7 +108,9 @@ class Rounds:
         return self._fates[phase]
 
     def _round_of(self, message: Message) -> int:
-        """The round whose choices apply. Repeated rounds share a negative number."""
+        """The key under which the choices for a message's round are stored. With ``moves.period``,
+        stormy rounds reuse earlier choices, whose keys are negative to keep them from calm
+        rounds."""
         if self.moves.period and self.stormy > 0:
             return -1 - message.round % self.moves.period
         return message.round
@@ -143,9 +154,8 @@ class Rounds:
         return audiences
 
     def _draw_twin(self, first: Process, second: Process) -> dict[str, tuple[int, int]]:
-        """Draw two masks for each of two twins: its audience, and its own bit if it hears nothing
-        (else 0). Mostly only one twin is heard; otherwise they split the audience, or both are
-        heard."""
+        """Draw the ``_twin_masks`` of two twins. Usually only one twin is heard; otherwise they
+        split the audience, or both are heard."""
         stream = self._stream
         others = ~(first.bit | second.bit)
         way = stream.pick(("one", "one", "one", "one", "one", "split", "split", "both"))
@@ -154,12 +164,12 @@ class Rounds:
         if way == "split":
             half = self._half()
             return {first.name: (half & others, 0), second.name: (~half & others, 0)}
-        # A copy that hears nothing later speaks as if the round had never been.
+        # The passive twin is usually deaf too, so that it later acts as if it had missed the round.
         active = self._take_turns((first, second))
         passive = second if active is first else first
         return {
             active.name: (others, 0),
-            passive.name: (0, passive.bit * stream.chance(70 * PERCENT)),
+            passive.name: (0, passive.bit if stream.chance(70 * PERCENT) else 0),
         }
 
     def _draw_fate(self, round_: int, kind: str) -> Fate:
@@ -175,6 +185,7 @@ class Rounds:
             )
         late_us = 0
         if stream.chance(moves.delaying):
+            # The delay is between half a time-out and four time-outs.
             late_us = self._timeout_us * stream.pick((2, 4, 5, 6, 8, 12, 16)) // 4
             if stream.chance(20 * PERCENT):
                 return Fate(late_us=late_us, repeats=True)
@@ -182,23 +193,23 @@ class Rounds:
                 return Fate(EVERYONE, 0, late_us=late_us)
         elif not stream.chance(moves.damaging):
             return Fate()
-        one = stream.pick(self._processes).bit
+        single = stream.pick(self._processes).bit
         chosen = stream.sample(self._copies, self._quorum)
         quorum = mask_of(process for copies in chosen for process in copies)
         senders, reach = stream.pick(
             (
                 (EVERYONE, 0),
-                (EVERYONE, one),
+                (EVERYONE, single),
                 (EVERYONE, quorum),
                 (EVERYONE, self._half()),
-                (one, 0),
+                (single, 0),
             )
         )
         return Fate(senders, reach, late_us=late_us)
 
     def _is_hidden(self, round_: int, kind: str) -> bool:
-        """Whether a round's next new phase is the one that is hidden. It is drawn by its place, so
-        that a late phase is as likely as an early one."""
+        """Whether to hide this phase, which is new in its round. The hidden phase's position is
+        drawn in advance, so that a late phase is as likely to be hidden as an early one."""
         if round_ not in self._until_hiding:
             is_cut = self._stream.chance(self.moves.hiding)
             self._until_hiding[round_] = self._stream.between(1, MAX_PHASES) if is_cut else 0
@@ -221,7 +232,7 @@ class Rounds:
         return mask_of(map(self._take_turns, chosen))
 
     def _take_turns(self, copies: Sequence[Process]) -> Process:
-        """The copy of a validator that speaks next: mostly the other one, which knows less."""
+        """Pick the twin that speaks next: usually not the last speaker, which knows more."""
         others = [copy for copy in copies if copy is not self._last_speaker.get(copy.id)]
         speaker = self._stream.pick(others if others and self._stream.bits(3) else copies)
         self._last_speaker[speaker.id] = speaker

@@ -38,8 +38,8 @@ CHUNK: Final = 16
 BUCKET: Final = 50
 """Bucket width of the histogram of message deliveries per run."""
 COLLECT_EVERY: Final = 4
-"""The garbage collector runs after this many seeds. Simulated worlds contain reference cycles, and
-fit into the caches of a CPU if they don't pile up."""
+"""The garbage collector runs after this many seeds. Finished simulations contain reference cycles,
+and freeing them often keeps the memory in use small enough for the CPU's caches."""
 
 
 class Chunk(msgspec.Struct, frozen=True, kw_only=True):
@@ -59,18 +59,18 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     deliveries: int
     deliveries_by_bucket: dict[int, int]
     busy_ns: int
-    """CPU time used, with that of an external protocol; no other field depends on the machine."""
+    """The CPU time used, including child processes. No other field depends on the machine."""
     states: tuple[tuple[int, ...], ...] = ()
-    """For the strategy ``coverage``: the protocol states that each run reached first in this
-    chunk."""
+    """For the strategy ``coverage``: each run's protocol states that no earlier run of the chunk
+    reached."""
     digests: tuple[str, ...] = ()
     """The digest of each run, if the job asks for it or the chunk has one seed."""
     late: tuple[int, ...] = ()
-    """Seeds that missed ``expect.within``."""
+    """The seeds whose requests took longer than the scenario's deadline, ``expect.within``."""
     undecided: tuple[int, ...] = ()
     """Seeds that ended with open requests and no liveness verdict."""
     unjudged: dict[str, int] = {}
-    """Kind of property -> the runs in which none of its checks reached a verdict."""
+    """For safety, money and liveness: the number of runs in which it went untested."""
     undecided_scenarios: dict[int, str] = {}
     """The TOML of each undecided run, if its seed alone doesn't determine it."""
     ledger_runs: int = 0
@@ -78,7 +78,7 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     transactions: int = 0
     """The number of transactions in the runs on a ledger alone."""
     effects: tuple[Effect | None, ...] = ()
-    """For a job with a goal: the figure of each run; None if it failed."""
+    """For a search that maximises a metric (``job.goal``): each run's value; None if it failed."""
     stage_runs: int = 0
     """The number of runs whose faults come in stages (``stage_search.py``)."""
     aimed_runs: int = 0
@@ -88,6 +88,7 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     schedules: int = 0
     """The number of runs of the protocol alone, without ledger and clients."""
     schedule_events: int = 0
+    """The number of events that nodes handled in the runs of the protocol alone."""
     reach: Reach = Reach()
     """How far the runs exercised a user's protocol; empty in journals up to release 0.9.0."""
     determinism_gap: str | None = None
@@ -110,9 +111,9 @@ def run_chunk(
 ) -> Chunk:
     """Run ``count`` seeds from ``first``; with ``stop_on_failure``, up to the first failure.
 
-    ``proposed`` has the scenario of each seed if the strategy is a guided search. ``recorded``
-    has the journal's failures of these seeds. Raises ``Interrupted`` if a run is abandoned, as it
-    is after ``limit_s``.
+    A *guided* search chooses scenarios from earlier results, and passes one for each seed in
+    ``proposed``. ``recorded`` has the failures that the journal holds for these seeds; they are
+    tested again. Raises ``Interrupted`` after Ctrl-C, or after ``limit_s`` seconds.
     """
     start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
     # Some strategies record which lines of a user's protocol ran. ``planted`` installs the job's
@@ -123,7 +124,8 @@ def run_chunk(
     try:
         with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, abandonable():
             if job.backwards and count == 1:
-                # One seed has no order to reverse: an extra run exposes state that leaks.
+                # Running seeds backwards exposes state that leaks from one run into the next. A
+                # single seed has no order to reverse, so it gets a preceding run instead.
                 _run(job, first, count, proposed, ())
             outcomes = _run(job, first, count, proposed, recorded)
     except Abandoned:
@@ -168,6 +170,7 @@ def run_chunk(
 def _run(
     job: Job, first: int, count: int, proposed: tuple[Scenario, ...], recorded: tuple[Outcome, ...]
 ) -> list[Outcome]:
+    """Run the seeds, and return their outcomes in the order of seeds."""
     earlier_failures = {failure.seed: failure for failure in recorded}
     outcomes: list[Outcome] = []
     seeds = range(first, first + count)

@@ -61,16 +61,18 @@ def joint_fingerprint(protocols: tuple[str, ...]) -> Fingerprint:
 def admitted(
     client: Any, threads: Mapping[str, int], code: Code
 ) -> tuple[frozenset[str], dict[str, str]]:
-    """Return the dask workers with one thread and identical code, and why each other is refused."""
-    # A mutant (a deliberate bug) patches all threads of a process, and threads don't speed up
-    # Python.
+    """Return the accepted dask workers, and a reason for each refused one.
+
+    ``threads`` gives each worker's number of threads. A worker needs the same code and one thread.
+    """
+    # Some runs plant a deliberate bug by patching modules, which would affect all other threads.
     refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
     asked = [worker for worker in threads if worker not in refused]
     answers = client.run(_objection, code, workers=asked, on_error="return") if asked else {}
     accepted = []
     for worker, answer in answers.items():
         if isinstance(answer, OSError):
-            continue  # gone again
+            continue  # the worker has left the cluster meanwhile
         if isinstance(answer, Exception):
             error = f"{type(answer).__name__}: {answer}"
             refused[worker] = f"can't import this version of chainsim ({error})"
@@ -108,7 +110,7 @@ def _difference(code: Code) -> str:
 
 @cache
 def _fingerprint_at_import(protocols: tuple[str, ...]) -> Fingerprint:
-    """Fingerprint the protocols once per process, which keeps running what it first imported."""
+    """Fingerprint the protocols only once: later edits of the files don't change imported code."""
     return joint_fingerprint(protocols)
 
 
@@ -116,12 +118,13 @@ def call_verified(code: Code, fn: Callable[..., Any], *args: Any) -> tuple[Any, 
     """On a worker, verify its code, call ``fn`` and return (result, exception)."""
     from distributed import get_worker
 
-    # Dask only marks a running task when its future is cancelled or its client has gone.
+    # Dask doesn't stop a cancelled task, but only marks it. So the run has to poll that mark.
     worker = get_worker()
     task = worker.state.tasks[worker.get_current_task()]
     try:
         with cancellable(lambda: task.state == "cancelled"):
             if code.protocols:
+                # The user's code runs in a child process, for the reason given in ``_objection``.
                 return in_process_for(code, worker.executors, _call, code, fn, *args), None
             return _call(code, fn, *args), None
     except Abandoned:

@@ -2,6 +2,9 @@
 
 That search looks for the attack by Byzantine validators that makes one figure of a run worst, such
 as its latency. A ``Goal`` names the figure, and an ``Effect`` holds its value in one run.
+
+Each run has a *budget* of simulated events. To stay within it, an attack on a long scenario pauses
+in the gaps between transactions. A gap is *bridged* if the attack goes on through it.
 """
 
 from __future__ import annotations
@@ -69,6 +72,7 @@ class Goal(msgspec.Struct, frozen=True):
         """Score a run by its metric, so that higher is worse; None if the metric is unknown."""
         if not self.lowest:
             return effect.value
+        # If lower is worse, a lower bound would overstate the damage, so use the upper bound.
         highest = effect.at_most if effect.at_least else effect.value
         return None if highest is None else -highest
 

@@ -69,7 +69,7 @@ ALONE: Final = "protocol alone"
 """The entry of ``Outcome.kinds`` for a run of the protocol alone, which has no list of faults."""
 
 LATE: Final = "late"
-"""The category of a liveness finding that is a miss of ``expect.within``."""
+"""The category of a liveness finding that only misses the user's limit ``expect.within``."""
 PROPERTY_KINDS: Final = ("safety", "money", "liveness")
 SEVERITY: Final = {"error": 3, "safety": 2, "money": 2, "liveness": 1}
 """Ranks the kinds of violations as their exit codes are ranked."""
@@ -78,7 +78,7 @@ DETAIL: Final = 1000
 OTHERS: Final = 3
 """Maximum number of further findings that a violation carries."""
 RECURSIVE: Final = 10
-"""A line that a traceback has more often than this is part of an endless recursion."""
+"""A line that occurs in a traceback more often than this is taken to be in an endless recursion."""
 
 
 class NothingFails(Exception):
@@ -93,7 +93,7 @@ class Found(msgspec.Struct, frozen=True):
     kind: str
     detail: str
     category: str = ""
-    """The class of the first failure (``Finding.category``); for an exception its type and line."""
+    """A short label of the first failure, for grouping; for an exception, its type and line."""
     others: tuple[str, ...] = ()
     """The check's next few findings, which ``detail`` only counts."""
     stall: Stall | None = None
@@ -101,7 +101,7 @@ class Found(msgspec.Struct, frozen=True):
     exception: str = ""
     """The type and line of a ``Node``'s exception."""
     seems_diskless: bool = False
-    """Whether an honest node restarted in the run, and no node wrote to its declared disk."""
+    """A hint at the cause: an honest node restarted, but no node had saved anything to its disk."""
     needs_hash_seed: bool = False
     """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
 
@@ -121,7 +121,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     seed: int
     digest: str = ""
-    """The digest of the milestone trace, or of those of all the seed's runs; empty if its only run
+    """The hash of the run's trace, or of the digests of all the seed's runs. Empty if the only run
     raised an exception."""
     found: tuple[Found, ...]
     """Unexpected violations, in check order, with a miss of ``expect.within`` last."""
@@ -132,8 +132,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     deliveries: int = 0
     coverage: tuple[str, ...] = ()
     scenario: str = ""
-    """The scenario of a failure as TOML. Up to release 0.16.0, it is empty if the seed alone
-    determined it in that release."""
+    """The scenario of a failure as TOML. Releases up to 0.16.0 left it empty if they could generate
+    the scenario again from the seed."""
     undecided: bool = False
     """Whether the run reached its cap on messages with requests open and no liveness verdict."""
     unjudged: tuple[str, ...] = ()
@@ -143,11 +143,11 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     transactions: int = 0
     """The number of transactions that those runs executed."""
     ledger_only: bool = False
-    """Whether ``found`` comes from such a run."""
+    """Whether the violations come from a run on a ledger alone."""
     effect: Effect | None = None
     """The value of the metric of ``explore --worst``, unless the run raised an exception."""
     stage_runs: int = 0
-    """The number of the seed's runs by the strategy ``stages``."""
+    """The number of the seed's runs by the strategy ``stages``, whose faults come in stages."""
     aimed_runs: int = 0
     """The number of the seed's runs whose faults were injected in reaction to messages."""
     states: tuple[int, ...] = ()
@@ -163,7 +163,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     events: int = 0
     """The simulated events of a single run, or the transactions of a ledger alone."""
     recorded_by: str = ""
-    """The version that recorded this failure in a journal, unless it has been repeated since."""
+    """For a failure that is read from a sweep's saved results: the chainsim version that found it.
+    Empty once the failure has been reproduced."""
 
     @property
     def effect_if_passed(self) -> Effect | None:
@@ -206,8 +207,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 Runner = Callable[[Scenario], Outcome]
 Listen = Callable[[Recorder], None]
 Unspecified = Literal["protocol", "subclass", "quorum", "disabled"]
-"""Why the specification doesn't judge a sweep: the protocol isn't PBFT, or is a subclass that
-doesn't declare PBFT's rules, or has another quorum; or the user has turned the check off."""
+"""The reasons why a run can't be compared with the specification: the protocol isn't PBFT, is a
+subclass that doesn't declare PBFT's rules, or has another quorum; or the user disabled the
+check."""
 
 
 def run_scenario(
@@ -224,11 +226,14 @@ def run_scenario(
 ) -> Outcome:
     """Run a scenario with all checks and return its outcome.
 
-    An exception becomes the first violation, followed by those found before it. ``memoise`` goes to
-    ``build``, and ``further`` names optional checks to enable. ``listen`` gets the recorder before
-    the run; ``begin`` may advance the simulation. ``metric`` names a figure to measure, and
-    ``until_failed`` a check whose violation ends the run. With ``gives_up``, a run without progress
-    ends undecided. Raises ``Abandoned`` after Ctrl-C or a deadline.
+    An exception in the run becomes the first violation. Raises ``Abandoned`` after Ctrl-C or a
+    deadline.
+
+    - ``memoise`` saves time by executing each block once for all validators.
+    - ``listen`` gets the trace recorder before the run, and ``begin`` may advance the simulation.
+    - ``further`` names optional checks to enable, and ``metric`` a figure to measure.
+    - ``until_failed`` names a check whose violation ends the run at once.
+    - With ``gives_up``, a run that sends many messages without progress ends as undecided.
     """
     if scenario.schedule is not None:
         return outcome_of_steps(run_steps(scenario))
@@ -239,8 +244,9 @@ def run_scenario(
         listen(recorder)
     simulation: Simulation | None = None
     coverage: Coverage | None = None
-    # The baseline is the same run without faults. Some metrics are comparisons with it. So is the
-    # value that escapes an authority's order, which a search by any metric reports.
+    # The baseline is the same run without faults. It is needed for a metric that compares the two,
+    # and to report payments that slipped past an authority's order, such as a freeze, due to a
+    # fault.
     baseline: BaselineUse = "unread"
     if metric and (is_comparison(metric.partition(":")[0]) or plans_authority_orders(scenario)):
         baseline = "shared"
@@ -266,11 +272,12 @@ def run_scenario(
             seen = coverage.seen(counts, ())
             outcome = partial(outcome, deliveries=sum(counts.delivered.values()), coverage=seen)
             outcome = partial(outcome, events=simulation.world.events)
-        # After a ``ForeignDigest``, the checks' findings are void: they took it for a fork.
+        # ``ForeignDigest``: the protocol decided a digest that belongs to no batch. The checks
+        # mistake that for a fork, so their findings are dropped.
         is_misread = isinstance(error, ForeignDigest)
         try:
             before = () if simulation is None or is_misread else simulation.suite.so_far()
-        except Exception as in_check:  # a user's check gets its last records only now
+        except Exception as in_check:  # a user's check may raise on the records that it gets last
             return outcome(found=(broken(in_check, scenario),))
         if isinstance(error, NoProgress):
             assert simulation is not None
@@ -331,8 +338,8 @@ def _with_disk_use(found: tuple[Found, ...], run: Session | Kernel | None) -> tu
 
 
 def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
-    """The kinds of property that the ``judged`` checks leave untested. Safety needs a decision,
-    because a protocol that does nothing also passes the checks of its elections and claims."""
+    """The kinds of property that the ``judged`` checks leave untested. Safety counts as tested only
+    by the agreement check, because a protocol that does nothing passes the other safety checks."""
     tested = {
         check.kind for check in judged if check.kind != "safety" or check.name == Agreement.name
     }
@@ -375,7 +382,7 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
-        # The watchdog's own message has the place, but the guard's, which has a cause, doesn't.
+        # An error with a cause doesn't name its source line itself, so add that.
         detail = f"{_where(error, scenario)}: {error}" if error.__cause__ else str(error)
         return Found(BROKEN, "error", detail[:DETAIL], category=ENDLESS)
     place = _where(error, scenario)
@@ -397,7 +404,7 @@ def _violations(check: CheckResult) -> Iterator[Found]:
     """Yield at most two violations of a failed check: one missed deadline, one of another kind."""
     category = check.findings[0].category if check.findings else ""
     stall = check.findings[0].stall if check.findings else None
-    # Leave out further findings of a stall's own category.
+    # After a lack of progress (``stall``), more findings of the same category add nothing.
     distinct = [f for f in check.findings[1:] if not (stall and f.category == category)]
     others = tuple(str(finding)[:DETAIL] for finding in distinct[:OTHERS])
     yield Found(check.name, check.kind, check.detail[:DETAIL], category, others, stall)
@@ -434,7 +441,7 @@ def _where_in_node(error: BaseException) -> str:
         if not (is_ours or package in sys.stdlib_module_names or file == "<string>"):
             places.append(f" in {frame.f_code.co_name} ({PurePath(file).name}:{line})")
     if isinstance(error, RecursionError):
-        # The last line depends on the depth of the caller's stack, but the cycle does not.
+        # Where the stack overflows is arbitrary, so pick a fixed line from the recursive cycle.
         places = sorted(place for place, calls in Counter(places).items() if calls > RECURSIVE)
     return type(error).__name__ + (places[-1] if places else "")
 

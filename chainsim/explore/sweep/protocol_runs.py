@@ -36,13 +36,10 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 EVENTS: Final = 40_000
-"""A seed starts no further run after this many events, including those tried on copies of nodes.
-
-That takes twice as long as one full simulation. Each run starts afresh, because continuing many
-times from a decision that only some nodes know finds fewer bugs per event.
-"""
+"""A seed starts no further run after this many events, including those that the adversary only
+tries out on copies of nodes. This takes about twice as long as one full simulation."""
 PIPE_EVENTS: Final = 4_000
-"""The limit on a seed's events for an external process, where each event costs more."""
+"""The same limit for a protocol in another process, where each event goes through a pipe."""
 
 
 def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
@@ -63,12 +60,13 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
     events, reach = 0, Reach()
     runs = Runs(base, job.model, seed)
     for finished in runs.within(budget):
-        checkpoint()
+        checkpoint()  # lets Ctrl-C or a deadline interrupt the seed
         events += finished.kernel.events
+        # ``Reach`` sums up how far the runs exercised the protocol.
         reach += reach_of(finished.kernel)
         outcome = outcome_of_steps(finished)
         outcome = replace(outcome, coverage=(*outcome.coverage, *_faults_seen(finished.kernel)))
-        outcomes.append(_confirmed(finished, outcome) if outcome.found else outcome)
+        outcomes.append(_replay_failure(finished, outcome) if outcome.found else outcome)
         if outcome.found:
             break
     # ``undirected`` says why the search couldn't steer any run towards conflicting decisions.
@@ -84,7 +82,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
 
 
 def _faults_seen(kernel: Kernel) -> set[str]:
-    """Return a run's lies and restarts, under the coverage names that full runs use."""
+    """Name the lies and restarts of a run as full simulations do, for the coverage table."""
     seen = {MUTABLE + (message.kind or Packet.TYPE) for message in kernel.sent if message.is_lie}
     if any(process.boots > 1 for process in kernel.honest):
         seen |= {"crash", "restart", "fault:restart"}
@@ -93,8 +91,9 @@ def _faults_seen(kernel: Kernel) -> set[str]:
     return seen
 
 
-def _confirmed(finished: Finished, outcome: Outcome) -> Outcome:
-    """Add the scenario to a failure, and check that it repeats the failure."""
+def _replay_failure(finished: Finished, outcome: Outcome) -> Outcome:
+    """Replay a failing run from its recorded steps, and attach them to the outcome as a scenario.
+    If the replay doesn't fail alike, report the protocol as nondeterministic instead."""
     scenario = scenario_of(finished.kernel)
     again = outcome_of_steps(run_steps(scenario, recovers=False))
     found = outcome.found

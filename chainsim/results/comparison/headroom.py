@@ -1,8 +1,11 @@
-"""Finds the purchases that took each other's place under a limit on a bond series' holders.
+"""Finds pairs of bond purchases that swapped fates because of a fault.
 
-*Headroom* is what such a limit still allows. If there is room for one more purchase, a fault that
-delays buyer A lets buyer B have it: B is the winner, and A the loser. ``causes`` uses this to
-explain why both deals differ from the run without faults.
+A bond series may limit its holders, for example to 30 % abroad. *Headroom* is what the limit still
+allows. If there is room for only one more purchase, a fault that delays buyer A lets buyer B have
+it: B is the *winner*, and A the *loser*. ``causes`` uses this to explain why both deals differ
+between the run with faults (*disturbed*) and the run without them (*undisturbed*).
+
+A deal is a list of ``Pair``: each has one planned transaction, with its outcome in both runs.
 """
 
 from __future__ import annotations
@@ -21,25 +24,25 @@ from nodes.ledger.values.records import LIMITS
 from scenarios.plan.order import body_of
 
 _JOINT_CODES: Final = {limit.code for limit in LIMITS.values() if limit.is_joint}
-"""The refusals at limits whose headroom buyers share. No rival can use up any other limit."""
+"""The refusal codes of the limits that apply to all holders together, so that buyers compete."""
 
 
 class Purchase(NamedTuple):
-    """A deal that delivered a limited series in one run, and may have met a limit in the other."""
+    """A deal that delivered bonds in one run, but seems blocked by a limit in the other."""
 
     series: str
     account: str
     """The buyer's account."""
     pairs: Sequence[Pair]
-    """The steps of the deal, and last the deal itself if it is a trade."""
+    """The deal's transactions. For a trade, a last entry has the outcome of the trade itself."""
     delivery: Outcome
+    """The outcome that delivered the bonds, in the run in which the purchase succeeded."""
     stop: Outcome
-    """The purchase's outcome in the run that did not deliver: its refusal at a limit, or the match
-    after which it kept waiting."""
+    """The outcome in the other run: a refusal at a limit, or a trade's match that never settled."""
 
     @property
     def is_refused(self) -> bool:
-        """Whether a receipt names the limit. A trade that only waits may lack funds instead."""
+        """Whether the ledger refused it at a limit. An unsettled match may just lack funds."""
         return not self.stop.succeeded
 
     def is_stopped_after(self, delivery: Outcome) -> bool:
@@ -66,8 +69,11 @@ def limited_series(genesis: Genesis, pairs: Iterable[Pair]) -> set[str]:
 def rivals(
     deals: Iterable[Sequence[Pair]], limited: set[str]
 ) -> Iterator[tuple[Purchase, Purchase]]:
-    """Yield (winner, loser) for each two purchases of which, in either run, the first settled and
-    the second met the same limit. The winner is the last such purchase before the loser."""
+    """Yield each (winner, loser) that took each other's place.
+
+    With faults, the winner settled and then the loser was blocked. Without faults, the loser
+    settled and then the winner was blocked by the same limit.
+    """
     winners = defaultdict[str, list[Purchase]](list)
     losers = []
     for pairs in deals:
@@ -81,6 +87,7 @@ def rivals(
         purchases.sort(key=attrgetter("delivery.position"))
     for loser in losers:
         purchases = winners[loser.series]
+        # Blame the last winner that settled before this loser was blocked.
         count = bisect_left(
             purchases, True, key=lambda rival: not loser.is_stopped_after(rival.delivery)
         )
@@ -95,7 +102,8 @@ def rivals(
 def _purchase(
     pairs: Sequence[Pair], settled: list[Outcome], stopped: list[Outcome], limited: set[str]
 ) -> Purchase | None:
-    """The purchase of a deal that has these outcomes in two runs, if only the first delivered."""
+    """Build a ``Purchase`` from a deal's outcomes in two runs. Return None unless ``settled``
+    delivered a limited series, and ``stopped`` was blocked."""
     holding = _received(settled, limited)
     if not holding or _received(stopped, limited):
         return None

@@ -1,12 +1,16 @@
 """Judges whether a change of settings reduces harm, for ``chainsim compare`` and for stress tests.
 
-A change helps if the unsettled value, the late value, the mean delay or the overnight credit falls,
-and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
-and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
-The same figures count again for the urgent payments alone, whose harm the totals could hide.
+For example, does a second data centre make outages less harmful? Harm has five *figures*: the value
+that never settled, the value that settled late, the mean delay, the credit that banks couldn't
+repay overnight, and the value that *escaped*: a freeze or other order of an authority should have
+blocked it, but didn't because of a fault. Payments that such an order rightly blocks are not harm.
 
-An authority's *order*, such as a freeze, can block payments. Value that it rightly blocks is
-neither harm nor delay. Value that *escapes* it, because of a fault, counts as a further figure.
+A change helps if some figure falls and none rises. Differences of up to 1 % don't count, nor does a
+second of delay. Figures and assets are never weighed against each other: if some fall and others
+rise, that is a trade-off. Urgent payments are also compared alone, as the totals could hide them.
+
+A settlement is *open* if the run ended before it settled or failed. The figures are then only lower
+bounds, which the ``at_least`` flags mark.
 """
 
 from __future__ import annotations
@@ -20,8 +24,8 @@ import msgspec
 from chainsim.results.values.money.totals import TotalHarm
 
 Harm = Sequence[TotalHarm]
-"""The total harm in the home currency, and then in each asset without an exchange rate to it; empty
-if it is unknown."""
+"""A run's harm: one entry in the home currency, and one for each asset that can't be converted to
+it. Empty if the harm is unknown."""
 Figure = Literal[
     "value_unsettled", "value_settled_late", "mean_delay", "overnight_credit", "value_escaped"
 ]
@@ -66,8 +70,8 @@ class Judgement(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
-    """The mean harm of one setting over equally weighted outages. It is unknown if that of any
-    outage is, because leaving one out could hide the worst."""
+    """The mean harm over several outages. If the harm of any outage is unknown, so is the mean,
+    because the missing outage could be the worst."""
     if not all(outages):
         return ()
     return tuple(
@@ -98,7 +102,7 @@ def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
 
 
 def unblocked(harm: Harm) -> Harm:
-    """The harm without the rows that orders of authorities were meant to stop."""
+    """The harm without the payments that an authority's orders were meant to stop."""
     return [part.unblocked or part for part in harm]
 
 
@@ -149,8 +153,8 @@ def judge(before: Harm, after: Harm) -> Judgement:
             else:
                 worsened.append(shift)
 
-    # What is still open can only add to the harm of its own side. It could undo a gain of that
-    # side, but not a loss.
+    # Open settlements can only make a run's harm larger than measured. So a gain is certain only if
+    # nothing is open after the change, and a loss only if nothing is open before it.
     open_before = {harm.asset for harm in before if harm.at_least}
     open_after = {harm.asset for harm in after if harm.at_least}
     has_gain = any(shift.asset not in open_after for shift in improved)
@@ -187,7 +191,7 @@ def _pairs(before: Harm, after: Harm) -> Iterator[tuple[TotalHarm, TotalHarm, bo
         new = _in_asset(after, asset)
         yield old, new, False
         if old.urgent and new.urgent:
-            # Marking more payments as urgent raises their figures without harming anyone.
+            # Compare urgent payments only if both runs have about the same value of them.
             less, more = sorted((old.urgent.value_due, new.urgent.value_due))
             if more - less <= TOLERANCE * less:
                 yield old.urgent, new.urgent, True
@@ -234,15 +238,19 @@ def _is_notable(shift: Shift, difference: int) -> bool:
 
 
 def _is_unproven(shift: Shift) -> bool:
-    """Whether the smaller of two overnight debts is a lower bound, while the larger is exact."""
+    """Whether a change in overnight credit may be illusory: the smaller amount is only a lower
+    bound, while the larger one is exact."""
     if shift.figure != "overnight_credit" or shift.before_at_least == shift.after_at_least:
         return False
     return shift.after_at_least if shift.after < shift.before else shift.before_at_least
 
 
 def _is_offset(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
-    """Whether value only moved between late and unsettled. Late is better than never, so a longer
-    outage gets no credit for making late payments fail, and a remedy no blame for the reverse."""
+    """Whether a change in the late value only mirrors an opposite change in the unsettled value.
+
+    Such a change is ignored. If failed payments now settle late, the late value rises, but that is
+    no loss. If late payments now fail, the late value falls, but that is no gain.
+    """
     rise = late.after - late.before
     joint_rise = rise + new.value_unsettled - old.value_unsettled
     # The tolerance also applies to the value that moved, since averages round each figure.

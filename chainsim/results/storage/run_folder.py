@@ -65,8 +65,10 @@ def run_name(scenario: str, seed: int, digest: str) -> str:
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
-    """Finds a run's folder by path, name prefix or ``@last``, preferring runs not ``taken``.
-    Of several runs with one scenario name, seed and digest, a prefix selects the newest.
+    """Finds a run's folder from a user's argument: a path, a prefix of its name, or ``@last``.
+
+    A prefix avoids the folders in ``taken``, which other arguments have selected, if it matches any
+    other. If it matches only repetitions of one run, it selects the newest.
 
     Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
@@ -101,8 +103,8 @@ def as_argument(file: Path) -> str:
 
 
 def portable(folder: Path) -> str:
-    """The path of a run folder as it may be written into files that could be shared. That is only
-    the folder's name if the path is absolute, or is not valid Unicode."""
+    """The path of a run folder, for use in files that may be shared. An absolute path, or one that
+    is not valid Unicode, is reduced to the folder's name."""
     path = folder.as_posix()
     return folder.name if folder.anchor or valid_unicode(path) != path else path
 
@@ -162,7 +164,7 @@ def _search(argument: str, runs: Path, taken: Collection[Path]) -> Path:
 
 
 def _unnumbered(name: str) -> str:
-    """A folder's name without the number that ``finish`` adds after a repeated run's digest."""
+    """Strips the suffix, such as ".2", that the folder of a repeated run has after its digest."""
     stem, _, number = name.rpartition(".")
     return stem if number.isdigit() and len(stem.rpartition("-")[2]) == DIGEST_DIGITS else name
 

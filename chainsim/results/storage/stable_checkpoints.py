@@ -35,6 +35,7 @@ class StableCheckpoints:
         """The encoded checkpoints by block hash, since a fork has several blocks at one height.
         Bytes take less memory than objects."""
         self._at_seal: Final[dict[Digest, CheckpointState]] = {}
+        """The states that ``seal`` noted, by digest; empty if it wasn't called."""
         self.height = 0
         """The height of the newest stable checkpoint."""
 
@@ -49,19 +50,18 @@ class StableCheckpoints:
             self.height = max(self.height, checkpoint.sequence)
 
     def seal(self, node_of: Callable[[NodeId], object]) -> None:
-        """Notes the validators' states at the end of the measured run, if it goes on for the
-        checks.
+        """Notes the validators' states when the scenario ends, if the simulation is to run on.
 
-        The stored chain ends here, but the validators will be further ahead when they finally sign.
+        Liveness checks may need such extra time. The stored chain ends here, though, so these are
+        the states that ``add_final_votes`` must have signed, and not the validators' later ones.
         """
         for node in map(node_of, sorted(self._honest)):
             if isinstance(node, Validator):
                 self._at_seal.update(_last_state(node))
 
     def add_final_votes(self, node_of: Callable[[NodeId], object]) -> None:
-        """Adds the checkpoints on which a quorum of the running honest validators agrees when a
-        simulation has ended. This makes them sign, so the simulation must not continue
-        afterwards."""
+        """Makes the running honest validators sign their last state, and keeps each checkpoint that
+        gets a quorum. Signing changes the validators, so the simulation must not continue."""
         votes: dict[Digest, list[Checkpoint]] = defaultdict(list)
         for node in map(node_of, sorted(self._honest)):
             if not isinstance(node, Validator):
@@ -93,8 +93,8 @@ def _last_state(node: Validator) -> dict[Digest, CheckpointState]:
 def _final_votes(
     node: Validator, core: Core, last: dict[Digest, CheckpointState]
 ) -> Iterator[tuple[CheckpointState, Checkpoint]]:
-    """A validator's votes that may still be in flight, and its signatures of those ``last`` states
-    that its own execution has reached."""
+    """Yield (state, vote) for a validator's checkpoints that aren't stable yet. Then have it sign
+    each of the ``last`` states that lies on its own chain, and yield those too."""
     in_flight = list(core.checkpoints.unstable())
     yield from in_flight
     signed = {state.sequence for state, _ in in_flight}

@@ -1,8 +1,8 @@
-"""The tables of a run, from which every figure is computed: requests, service and settlements.
+"""Bundles the tables that record a run. All its figures, such as latency, are computed from them.
 
-They have a row for each transaction sent, each period with one state of service, and each movement
-of value. A *workload* is one source of planned transactions in the scenario; a *load* is a workload
-with a steady rate.
+``requests`` has a row for each transaction sent, ``service`` for each period in which the network
+was up or down, and ``settlements`` for each movement of value. A *workload* is one source of
+planned transactions in the scenario; a *load* is a workload with a steady rate.
 """
 
 from __future__ import annotations
@@ -35,19 +35,22 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     requests: Requests
     settlements: SettlementTable = SettlementTable()
     value_date: ValueDate = ValueDate()
+    """The counts of payments and obligations that did or didn't settle by their value date."""
     checks: Sequence[CheckResult] = ()
     height: int = 0
     nodes: Mapping[NodeId, NodeStatus] = {}
     messages: MessageCounts = MessageCounts({}, {}, {}, {}, 0, 0)
     watchers: Sequence[WatcherLine] = ()
+    """The proofs that each light observer verified."""
     baseline: Tables | None = None
     """The tables of the same run without faults, if the scenario asks for it."""
     end_us: int = 0
-    """The end of a finished run, whose simulation may stop earlier, at ``requests.end_us``."""
+    """The end time of a finished run. The simulation may stop earlier, at ``requests.end_us``."""
     loads: Sequence[ServedLoad] = ()
     """The outcome of each workload with a rate, in a finished run."""
     shortfalls: tuple[Shortfall, ...] | None = None
-    """A finished run's shortfalls, the lowest share first; None if no vault stated a stock."""
+    """The periods in which a vault held less metal than its tokens promised, the worst first. None
+    if no vault reported its stock."""
 
     @property
     def service(self) -> Service:
@@ -59,12 +62,12 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def codes(self) -> Counter[str]:
-        """The number of final requests by their code."""
+        """The number of final requests with each result code, such as OK."""
         return Counter(row.code for row in self.requests.rows if row.final_us is not None)
 
     @property
     def of_workload(self) -> Tables:
-        """A copy of the tables without the requests that faults send."""
+        """A copy of the tables with the workloads' requests, but not those that faults sent."""
         return self._only_workloads(self.by_workload.keys() - {None})
 
     @lazy
@@ -76,7 +79,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def of_load(self) -> Tables:
-        """A copy of the tables with one request for each arrival of the first of the ``loads``."""
+        """A copy of the tables with only the first load's requests. A trade takes several requests,
+        but counts as one."""
         rows = arrivals_of(self.requests.rows, self.loads[0].workload) if self.loads else []
         return replace(self, requests=replace(self.requests, rows=rows))
 

@@ -1,13 +1,12 @@
-"""Lets a run and its *baseline* (the same run without faults) share the time before the first
-fault.
+"""Saves time by simulating the common beginning of a run and its baseline only once.
 
-That time is simulated once, without faults (``Simulation.run_before``). Then the process forks: one
-copy gets the faults (``Simulation.adopt``), and the other ends as the baseline, which it passes on
-in a ``BaselineFile``. A run that gets its faults on the way equals one that had them from the
-start. ``paired_run`` branches once, and a stress test once for each outage.
+The *baseline* is the same run without faults, so both are equal until the first fault. That part is
+simulated without faults (``Simulation.run_before``), and then the process forks. One copy gets the
+faults (``Simulation.adopt``). The other finishes as the baseline, and hands its result over in a
+``BaselineFile``. ``paired_run`` forks once, and a stress test once for each outage.
 
-If a fault changes how the run is built, as a Byzantine validator does, nothing is shared, and the
-baseline starts at time 0.
+The result must equal that of two separate runs, and the functions here test when it does. If a
+fault changes how the run is built, as a Byzantine validator does, nothing is shared.
 """
 
 from __future__ import annotations
@@ -48,34 +47,35 @@ def start_us(scenario: Scenario) -> int:
 def shares_beginning(scenario: Scenario) -> bool:
     """Whether one simulation can serve both a run and its baseline until ``start_us``, provided
     that they have the same clients."""
-    if command_of(scenario.consensus.protocol) is not None:  # a fork doesn't copy its process
+    if command_of(scenario.consensus.protocol) is not None:  # runs in a process that won't fork
         return False
-    if clocks_apart(scenario):  # such nodes count as Byzantine
+    if clocks_apart(scenario):  # nodes with badly skewed clocks count as Byzantine
         return False
     return not any(_matters_from_the_start(fault) for fault in scenario.faults)
 
 
 def _matters_from_the_start(fault: Fault) -> bool:
-    """Whether a fault changes how a run is built or followed, even before the fault begins."""
+    """Whether a fault changes how a run is set up or checked, even before the fault begins."""
     if fault.makes_hostile() or isinstance(fault, ClientFault):
         return True  # the checks of such a run collect other evidence from its start
     if isinstance(fault, CommitteeChange | ProactiveRecovery):
         return True  # these add transactions and keys to the plan
-    # The remaining ones count events or follow messages from time 0.
+    # Faults that hold messages back, or that wait for an event, watch the run from time 0.
     follows_messages = any(isinstance(action, Gate | Hold) for action in fault.primitives())
     return follows_messages or fault.when is not None
 
 
 def has_usual_deadlines(scenario: Scenario) -> bool:
-    """Whether a run's checks have the same deadlines as its baseline's. Longer deadlines may keep a
-    run going after its end, so a forked baseline is then exact only if it ends in time."""
+    """Whether a run's checks have the same deadlines as its baseline's. If not, a forked baseline
+    inherits the run's deadlines, and is exact only if it needs no extra time after its end."""
     return scenario.expect.within is None and not total_clock_error_us(scenario)
 
 
 def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
     """Whether a run has the clients of its baseline. In a large market, a party that sends nothing
     has a client only if a fault names it."""
-    plan = [step for step in plan if not step.is_typed]  # their clients may join later
+    # Steps that were typed into a running network don't affect the clients at the start.
+    plan = [step for step in plan if not step.is_typed]
     return active_parties(scenario, plan) == active_parties(undisturbed(scenario), plan)
 
 
@@ -96,7 +96,8 @@ class BaselineFile:
         """``written`` becomes readable when ``write`` has ended."""
 
     def write(self, baseline: RunResult) -> None:
-        """Store the baseline's ``Reference`` if possible, and announce the end of the attempt."""
+        """Store the part of the baseline that comparisons need, and signal ``written``. If storing
+        fails, the file stays empty."""
         protocol = self._protocol
         reference = reference_of(baseline)
         reducers: dict[type, Callable[[Any], Any]] = {

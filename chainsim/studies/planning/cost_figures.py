@@ -32,7 +32,8 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     archive_bytes: int = 0
 
     def deduct(self, length_us: int, amount: int, idle: int) -> int:
-        """Subtracts ``length_us`` of idle use from ``amount``; ``idle`` is the idle run's total."""
+        """Subtracts from ``amount`` what the idle network uses in ``length_us``. ``idle`` is the
+        idle run's total of the same quantity."""
         return max(0, amount - idle * length_us // max(1, self.virtual_time_us))
 
 
@@ -132,8 +133,8 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
         return self._with_idle_work(partial(self.scaled, period))
 
     def without_idle(self, closed_us: int) -> Costs:
-        """These costs without the share of ``closed_us``, a time in which the network was idle.
-        A negative time adds its share."""
+        """These costs without ``closed_us`` of idle time, such as the hours in which the market was
+        closed. A negative ``closed_us`` adds idle time."""
         deduct, busy, idle = partial(self.idle.deduct, closed_us), self.lines, self.idle.lines
         return replace(
             self,

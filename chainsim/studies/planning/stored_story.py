@@ -35,22 +35,21 @@ ROUTINE: Final = (Topic.PERFORMANCE, Topic.ROUTINE)
 
 
 class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
-    """The facts and texts of one run. Parties have their display names, and the size doesn't grow
-    with that of the run."""
+    """The facts and texts of one run, ready for display. Its size doesn't grow with the run's."""
 
     outcome: Outcome
     clock: Clock = Clock()
     """Converts the run's times to dates; it has none in stories of releases up to 0.10.0."""
     is_cut_short: bool
     money: Settlements
-    """The run's totals and what the faults cost, without each party and settlement."""
+    """The run's totals and what the faults cost, without details by party or settlement."""
     parties: tuple[PartyTable, ...]
     recovery: Recovery
     fork: ForkAccount | None = None
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
     alarms: tuple[str, ...] = ()
-    """The opening sentences of the summary, on the worst concern."""
+    """The opening sentences of the summary, which describe the run's worst problem."""
     faults: tuple[str, ...] = ()
     """The timeline's description of each fault that had an effect."""
     moves: tuple[str, ...] = ()
@@ -58,7 +57,7 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
     rows: tuple[tuple[str, str], ...] = ()
     """The label and text of the summary's rows on harm and its causes; none up to 0.15.0."""
 
-    # The journals of releases up to 0.15.0 have these parts of a longer story. They stay empty.
+    # Unused. These fields remain only so that journals of releases up to 0.15.0 can still be read.
     business: tuple[str, ...] = ()
     reversals: tuple[str, ...] = ()
     links: str = ""
@@ -94,8 +93,9 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
 def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
     """The story of a run whose faults a study has chosen."""
     names = names_of(summary, scenario)
-    # Keep only the expectations on the results of verbs (actions such as ``pay``). The scenario's
-    # other limits were written for its own faults, and the study counts those missed by itself.
+    # Keep only the expected results of single actions (*verbs*, such as ``pay``). The scenario's
+    # other expectations, such as a limit on latency, were written for its own faults and not the
+    # study's.
     verbs = tuple(line for line in summary.expectations if line.subject == "verb")
     overview = overview_of(replace(summary, expectations=verbs), scenario, names)
     story, timeline = overview.story, overview.timeline

@@ -1,10 +1,14 @@
 """Alters and repeats the messages of an external protocol, without understanding them.
 
-After the small-scope mutations of ByzzFuzz (Winter et al., OOPSLA 2023). Each ``send`` declares the
-fields that are the sender's own claims, and only those change. A field gets a nearby number, an end
-of its range, a rearrangement of its own list, or a value that some validator has sent in a field of
-that name. A leader may also propose a batch of its own. A certificate is rebuilt from true votes
-and the attacker's own. So no request, signer or vote of another validator is ever invented.
+This attack tests a user's protocol whose messages are JSON *packets*. It follows the small-scope
+mutations of ByzzFuzz (Winter et al., OOPSLA 2023). The protocol declares which fields of a packet
+are *mutable*: those that a Byzantine sender could falsify. Such a field gets a nearby number, an
+end of its range, a rearrangement of its own list, or a value that some validator has sent in a
+field of that name. A leader may also propose a different batch. A certificate is rebuilt from true
+votes and the attacker's own. So no request, signer or vote of another validator is ever invented.
+
+A ``Plan`` holds the current random choices: which fields change, how, and for which receivers. A
+``Forger`` writes the changes into a packet, and signs it again.
 """
 
 from __future__ import annotations
@@ -48,19 +52,19 @@ SILENT: Final = 200_000
 """Probability, in parts per million (ppm), that the attacker sends nothing in a term (view) that it
 leads."""
 RIVAL: Final = 500_000
-"""Probability (ppm) that the attacker, as the leader, replaces its term's first *token* (the string
-that stands for a batch) by a new one, its *rival*. The tokens that it has seen are mostly decided,
-so a receiver would refuse them without reaching the checks under test."""
+"""Probability (ppm) that the attacker, as the leader, proposes a *rival*: a new valid batch in
+place of its term's first one. Packets name a batch by a string, its *token*. Reusing a token from
+an earlier packet would test little, because receivers refuse batches that are already decided."""
 REDRAWN: Final = (0, 300_000, PPM, PPM)
 """The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
 VARIANTS: Final = 4
-"""The number of independently falsified copies that precede a message with a certificate. A correct
-receiver ignores an invalid one, so each tests another of its checks in the same state."""
+"""The number of differently falsified copies that are sent before a message with a certificate. A
+correct receiver ignores invalid copies, so each copy can test another of its validity checks."""
 
 
 class AlterMessages(Behaviour):
-    """Sends chosen peers altered messages, replays of its own earlier messages, and copies of its
-    own last message that carry the field values which a peer has just sent."""
+    """Sends chosen peers altered messages, replays of its own earlier messages, and *echoes*. An
+    echo is the attacker's last message of some kind, with the values that a peer has just sent."""
 
     NAME = "alter-messages"
     DEED = "sent altered messages"
@@ -82,10 +86,11 @@ class AlterMessages(Behaviour):
         self._redrawn_ppm: Final = attacker.draws.pick(REDRAWN)
         self._plan = Plan(attacker, (), 0)
         self._planned_fields = 0
+        """The number of field names that were known when ``_plan`` was drawn."""
         self._led_term: View | None = None
         self._is_silent = False
         self._rivals: dict[str, str] | None = None
-        """The tokens that are replaced in ``_led_term``, once known; None to replace none."""
+        """True token -> its rival in ``_led_term``. Empty until first used; None for no rivals."""
         self._round = (0, 0)
         """The highest (index, term) that the attacker's own messages were labelled with."""
         self._sent: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
@@ -95,10 +100,10 @@ class AlterMessages(Behaviour):
         """The recent values of each mutable field, from any validator."""
         self._ranges: Mapping[str, tuple[int, int]] = {}
         self._names: Final[dict[Key, str]] = {}
-        """The name of the mutable field that a key stands for inside a vote or certificate."""
+        """JSON key inside a vote or certificate -> the name of the mutable field with that key."""
         self._forger: Forger | None = None
         self._learnt = b""
-        """The data that ``_forger`` saw last; a broadcast repeats it for each peer."""
+        """The packet data that ``_forger`` saw last, so that a broadcast is parsed only once."""
         self._echoes: list[Effect] = []
 
     def hear(self, message: Message) -> None:
@@ -114,23 +119,24 @@ class AlterMessages(Behaviour):
                 self._echoes += self._send(own_packet, to, peer_values, f"echoes {message.sender}")
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        done, self._echoes = self._echoes, []
+        outgoing, self._echoes = self._echoes, []
         for effect in effects:
             if isinstance(effect, Send) and isinstance(effect.message, Packet):
-                done += self._rewrite(effect, effect.message)
+                outgoing += self._rewrite(effect, effect.message)
                 continue
-            done.append(effect)
+            outgoing.append(effect)
             if isinstance(effect, Milestone) and effect.event == LEADER_ELECTED:
-                is_far = effect.view > self._round[1] + FAR // 2  # where time-outs may be long
+                # After a jump far ahead in terms, time-outs may be long, so always stay silent.
+                is_far = effect.view > self._round[1] + FAR // 2
                 self._led_term = effect.view
                 self._is_silent = self._plan.drawn(PPM if is_far else SILENT)
                 self._rivals = {} if self._plan.drawn(RIVAL) else None
-        return done
+        return outgoing
 
     def _rewrite(self, send: Send, packet: Packet) -> Iterator[Effect]:
         """Yield the effects that replace the sending of one of the attacker's own packets."""
         values = self._learn(packet)
-        self._revise((packet.sequence, packet.view))
+        self._redraw_plan((packet.sequence, packet.view))
         plan = self._plan
         self._sent.append(packet)
         if packet.mutable:
@@ -142,10 +148,11 @@ class AlterMessages(Behaviour):
             return
         altered = {name: self._altered(plan, name, value) for name, value in values.items()}
         forger = self._forger_of(packet)
+        # If the packet has a certificate, falsify that as the scenario asks, or else at random.
         if any(forger.occur_in(packet.mutable[name][-1], field) for name, field in values.items()):
             if self.attacker.options.changes:
                 names = [name for name in values if plan.build(name, name)]
-                altered |= self._rebuilt(plan, packet, names)
+                altered |= self._falsify(plan, packet, names)
             elif send.to != self.attacker.id:
                 for variant in self._variants(packet, values):
                     yield from self._send(packet, send.to, variant, "alters")
@@ -153,13 +160,14 @@ class AlterMessages(Behaviour):
             altered = values | rivals
         forged_sends = self._send(packet, send.to, altered, "alters") if altered != values else []
         yield from forged_sends
+        # Send the true packet if nothing replaced it, unless the plan withholds unalterable ones.
         if plan.adds_original or (not forged_sends and (values or not plan.withholds)):
             yield send
         if plan.replays:
-            yield from self._send(self._recent(self._sent), send.to, {}, "replays")
+            yield from self._send(self._pick_recent(self._sent), send.to, {}, "replays")
 
     def _rivals_for(self, packet: Packet, values: dict[str, Any]) -> dict[str, Any]:
-        """The fields in which the attacker, as the leader, supports its own batch instead."""
+        """Return the field values that change when the leader's true batch becomes its rival."""
         if self._rivals is None or packet.view != self._led_term:
             return {}
         rivals = self._rivals or dict(packet.rivals)
@@ -182,32 +190,34 @@ class AlterMessages(Behaviour):
         for _ in range(VARIANTS):
             fields = draws.pick(([], text_fields, [*values], [*self._values]))
             plan = Plan(self.attacker, fields, packet.view)
-            variant = values | ({} if plan.drawn(EXTRA) else self._rebuilt(plan, packet, nested))
+            variant = values | ({} if plan.drawn(EXTRA) else self._falsify(plan, packet, nested))
             for name, value in () if plan.drawn(EXTRA) else values.items():
                 if (altered := self._altered(plan, name, value)) != value:
                     variant[name] = altered
             if variant not in variants:
                 variants.append(variant)
-        rebased = self._rebased(values, draws.pick(nested))
+        rebased = self._with_older_value(values, draws.pick(nested))
         if rebased not in variants:
             variants.append(rebased)
         return variants[1:]  # the first has the true values
 
-    def _rebased(self, values: dict[str, Any], name: str) -> dict[str, Any]:
-        """Put another true value into the field ``name``, and adapt the fields that repeat a part
-        of it. A proposal then builds on an older certificate and names that block as its parent."""
+    def _with_older_value(self, values: dict[str, Any], name: str) -> dict[str, Any]:
+        """Return ``values`` with another recently seen value in the field ``name``, and with the
+        fields that repeat a part of it updated to match. For example, a proposal gets an older
+        certificate, and names that certificate's block as its parent."""
         others = [seen for seen in self._values[name] if seen and seen != values[name]]
         if not others:
             return values
-        other = self._recent(others)
+        other = self._pick_recent(others)
         changes = differences(values[name], other)
         kinds = self.attacker.draws.pick(((str,), (str, int)))  # numbers may be equal by chance
         adapted = {key: changes.get(old, old) for key, old in values.items() if type(old) in kinds}
         return values | adapted | {name: other}
 
-    def _rebuilt(self, plan: Plan, packet: Packet, names: list[str]) -> dict[str, Any]:
-        """The fields ``names`` with false certificates, whose own votes change as ``plan`` says."""
-        # A certificate may have another key for what the message calls its value or parent.
+    def _falsify(self, plan: Plan, packet: Packet, names: list[str]) -> dict[str, Any]:
+        """Return the fields ``names`` with false certificates. The attacker's own votes in them are
+        altered as ``plan`` says."""
+        # A vote may use other JSON keys than the message, so recognise its fields by value first.
         fields = packet.mutable_values().items()
         named = {value: name for name, value in fields if isinstance(value, str)}
 
@@ -234,12 +244,12 @@ class AlterMessages(Behaviour):
             self._forger.learn(msgspec.json.decode(packet.data))
         return self._forger
 
-    def _revise(self, round_: tuple[int, int]) -> None:
+    def _redraw_plan(self, round_: tuple[int, int]) -> None:
         """Choose new random alterations if new fields were seen, and sometimes in a new round."""
         is_new, self._round = round_ > self._round, max(self._round, round_)
         is_redrawn = is_new and self.attacker.draws.chance(self._redrawn_ppm)
         if is_redrawn or len(self._values) > self._planned_fields:
-            # Values that aren't numbers are mostly what is voted on, so they count twice.
+            # Non-numeric fields usually hold what is voted on, so they get double odds.
             fields = [*self._values, *(name for name in self._values if not self._numbers(name))]
             self._plan = Plan(self.attacker, fields, round_[1])
             self._planned_fields = len(self._values)
@@ -284,11 +294,11 @@ class AlterMessages(Behaviour):
         key, substitutes = (name, msgspec.json.encode(value)), plan.substitutes
         others = [other for other in self._values[name] if other != value]
         if others and key not in substitutes:
-            other = substitutes[key] = self._recent(others)
+            other = substitutes[key] = self._pick_recent(others)
             substitutes.setdefault((name, msgspec.json.encode(other)), other)
         return substitutes.get(key, value)
 
-    def _recent(self, items: Sequence[T]) -> T:
+    def _pick_recent(self, items: Sequence[T]) -> T:
         """Pick a random item, preferring later ones."""
         draws = self.attacker.draws
         return items[-1 - draws.below(1 + draws.below(len(items)))]

@@ -7,8 +7,12 @@ TENDER to sell back) reserves all the cash or securities that it would give if i
 completely. The state calls such an order a *placement*. ``offer_settlement`` settles them.
 
 An ordinary offer takes orders before its settlement date. A *direct* offer takes them on that date,
-so it can settle at once, and on the next business day, so that a sale survives midnight. The date
-fixes the accrued interest: a still later order would earn interest for days before it paid.
+so it can settle at once, and on the next business day, so that a sale survives midnight. It can't
+stay open longer, because buyers pay accrued interest only up to the settlement date.
+
+Each transaction is a ``Body`` with a handler below it. The upper-case class attributes tell reports
+how to word and classify it (see ``Body``). ``ctx.rules`` has the switches of the ledger's rules
+version. Investors order through an exchange (role "vasp") or a bank ("dealer").
 """
 
 from __future__ import annotations
@@ -161,8 +165,8 @@ def _check_direct(ctx: TxContext, body: OfferOpen, series: Series) -> None:
         raise Refused(E_TERMS, "a buy-back can't be direct")
     if not due <= ctx.today() <= next_business_day(due, ctx.closed):
         raise Refused(E_TERMS, f"a direct offer of {due} opens only then or a business day later")
-    # A series that was defined today never pays a coupon that was due by today. So an offer dated
-    # yesterday must not charge accrued interest for such a coupon.
+    # A series never pays a coupon that was due before the series was put on the ledger. So an offer
+    # that is dated yesterday must not charge accrued interest for such a coupon.
     number, upcoming = first_coupon(series, ctx.closed, due), ctx.get((UPCOMING, series.id))
     next_payable = upcoming.number if upcoming else len(schedule(series, ctx.closed)) + 1
     if number < next_payable and ctx.get((COUPON, series.id, str(number))) is None:
@@ -218,6 +222,7 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
     offer, series, cash, securities = _check_order(ctx, body, buyback=False)
     account_keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
+    # Unless a bank keeps the account, a licensed exchange must keep it.
     if account_keeper.role != "dealer" or not ctx.rules.banks_subscribe:
         firm = firm_of(ctx, securities)
         # An account that an exchange opens for itself has no custodian.
@@ -284,6 +289,7 @@ def _check_order(
 
 
 def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> None:
+    """Record an order, and reserve its cash or securities in ``account``."""
     key = (PLACEMENT, offer.id, account)
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"{account} has an order in {offer.id}")
@@ -320,7 +326,12 @@ def close(ctx: TxContext, body: OfferClose) -> None:
 
 
 def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
-    """The sort key (``Offer.rank``) of the last order whose pro-rata share is rounded up."""
+    """Apply the largest-remainder method to an oversubscribed offer.
+
+    All shares are rounded down to whole units, and the spare units go to the first orders by
+    ``Offer.rank``. Return the rank of the last order that gets one, so that each order can later be
+    settled by itself.
+    """
     spare_units, ranks = offer.size // unit, []
     for account in ctx.group("placements", offer.id):
         ordered = ctx.existing((PLACEMENT, offer.id, account)).amount

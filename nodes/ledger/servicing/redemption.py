@@ -9,7 +9,8 @@ happens to the cash depends on the state of the securities:
 - The proceeds of pledged securities repay the central bank's credit.
 
 The debt that may be outstanding is capped, in US cents. Each destroyed holding releases its share
-of that cap.
+of that cap. The upper-case attributes of a transaction's class tell reports how to word and
+classify it (see ``Body``).
 """
 
 from __future__ import annotations
@@ -147,7 +148,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     # Tax is withheld only on the discount at which a bill was bought, not on its face value.
     discount = (ctx.get((DISCOUNT, account, series.id)) or 0) if face else 0
     withheld = tax.withhold(ctx, series, account, discount)
-    net = partial(tax.net_part, gross=face, tax=withheld)
+    net = partial(tax.net_part, gross=face, tax=withheld)  # a part of the face value, after tax
     reserved = deliver_proceeds(ctx, account, series, net) if held.reserved else 0
     if rest := face - withheld - reserved:
         credit(ctx, series, account, rest, net(held.frozen), orders_on(ctx, account, series.id))

@@ -47,20 +47,22 @@ class Assets:
         self.used = (
             [SECTION] if all(text in self._headed or text in CURRENCIES for text in below) else []
         )
-        """``[SECTION]`` if the headings between the rows all name assets, and so count as read."""
+        """The parts of the table that this class reads, for the check that nothing is overlooked.
+        ``SECTION`` stands for the headings between the rows, and is listed if all name assets."""
 
     def of(self, record: Record) -> str:
-        """A row's series or currency; empty if only its amount names one. Raises ``FileError``."""
+        """Return a row's series or currency, or "" if the amount names it, as "100.00 EUR" does.
+        Raises ``FileError``."""
         cells = [(key, record.cells[key]) for key in names.ASSET_KEYS if key in record.cells]
         # A cell without a line comes from the option ``defaults``.
         in_file = [(key, cell) for key, cell in cells if cell.line]
         if not in_file and in_notation(record.required("amount"), self._options):
             return ""
         series, code = names.series_and_currency(dict(in_file), record.line, self._options)
-        is_stated = any(key != "currency" for key, _ in in_file)
-        if not series and not is_stated:
+        has_asset_cell = any(key != "currency" for key, _ in in_file)
+        if not series and not has_asset_cell:
             series = self._from_titles(record)
-        if not series and not is_stated:
+        if not series and not has_asset_cell:
             defaults = {key: cell for key, cell in cells if not cell.line}
             series, default = names.series_and_currency(defaults, record.line, self._options)
             code = code or (record.section if record.section in CURRENCIES else default)
@@ -79,32 +81,35 @@ class Assets:
             return ""
         if series[0] not in self._directory.series:
             raise names.unknown_security(series[0], CellEntry("", record.line, 0), self._directory)
+        # A title may only mention a series, so ask unless the amounts clearly are securities.
         if len(series) > 1 or not (self._is_face_value or is_grouped):
             text = f"the title names {' and '.join(series)}; if the amounts are {series[0]}"
             raise OptionNeeded(text, record.line, defaults={"asset": series[0]})
         return series[0]
 
     def _check_is_cash(self, record: Record, code: str) -> None:
-        """Raises ``OptionNeeded`` if the file contradicts the default that amounts are cash."""
+        """Raises ``OptionNeeded``, a question to the user, if a row that names no series may still
+        not be cash. ``code`` is the row's currency, if it has one."""
         if "account" in record.cells and str(record.cells["account"].value).endswith("/cash"):
             return
         options, unread = self._options, self._table.unread.values()
         relevant = (title for title in unread if options.is_strict or not options.ignores(title))
         column = next((title for title in relevant if _OF_SECURITIES.search(words(title))), "")
         has_unit = code or re.search(r"[^\d\s.,']", str(record.required("amount").value))
-        likely = [*self._directory.series, code or self._options.currencies[""]]
+        # The assets to suggest: a series comes first, if there is one, and the currency last.
+        suggestions = [*self._directory.series, code or self._options.currencies[""]]
         header = self._table.headers.get("amount", "")
         if self._is_face_value:
             cause = f'"{header}" is an amount of securities, but the row names none'
         elif column and not self._has_column:
             cause = f'the column "{column}" describes securities, but the row names none'
         elif (self._has_column or self._headed) and not has_unit:
-            cause, likely = "the row names no asset", likely[-1:]
+            cause, suggestions = "the row names no asset", suggestions[-1:]
         else:
             is_cash = CASH.search(words(header)) or has_unit
             if "amount" in self._options.columns and not (is_cash or "amount" in self._table.units):
-                cause = f'"{header}" names no asset, and is taken for {likely[-1]}'
-                self._options.doubt(cause, "if so", defaults={"asset": likely[-1]})
+                cause = f'"{header}" names no asset, and is taken for {suggestions[-1]}'
+                self._options.doubt(cause, "if so", defaults={"asset": suggestions[-1]})
             return
-        text = f"{cause}; if such rows are {likely[0]}"
-        raise OptionNeeded(text, record.line, defaults={"asset": likely[0]})
+        text = f"{cause}; if such rows are {suggestions[0]}"
+        raise OptionNeeded(text, record.line, defaults={"asset": suggestions[0]})

@@ -11,7 +11,10 @@ BIC, the first gives the party's id.
 A row with only a name is a heading, unless the option ``lines`` marks it as a "record". A blank
 balance is zero, and the option ``names = { "N/A" = "nil" }`` reads N/A as zero too.
 
-A validator with the role ``central-bank`` or ``ministry`` becomes that party if the list has none.
+If the list lacks a central bank or a ministry, a validator with that role becomes that party.
+
+A *question* (``OptionNeeded``) is an error that shows the user which option resolves an ambiguity.
+``options.directory`` holds the scenario's parties and accounts, and is changed in place.
 """
 
 from __future__ import annotations
@@ -56,9 +59,11 @@ _ROLES: Final = (
 
 
 def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
-    """Declare a list's parties and accounts; return their opening balances, each with its record.
-    Raises ``FileError``."""
-    # Older schemas read leniently only to keep their files working, and no such file was a list.
+    """Add the listed parties and their accounts to the scenario. Raises ``FileError``.
+
+    Return the opening balances, and a table whose records are their source rows, in the same order.
+    """
+    # Always read strictly. Leniency serves only old scenarios, which had no such lists.
     options = replace(options, is_strict=True, has_strict_units=True)
     header, assets = find_columns(sheets, options)
     fields = {field.key: assets.pop(field.key) for field in FIELDS if field.key in assets}
@@ -68,13 +73,14 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     options.summary.note("; ".join(meanings))
     fields["owner"] = fields.pop("name")  # the key by which the checks of totals know a party
     header = replace(header, places={index: (key, "") for key, index in fields.items()})
-    readings = {asset: _for_column(title, options) for asset, title in titles.items()}
+    # Read the table once for each asset's column.
+    readings = {asset: _column_options(title, options) for asset, title in titles.items()}
     tables = {asset: _holdings(header, assets[asset], readings[asset]) for asset in assets}
     _question_scales(tables, titles)
     for holdings in tables.values():
         question_missing_balances(holdings, options)
 
-    # A row that is a total in any column is no party.
+    # A row that any column recognises as a total is not a party.
     listing, *others = tables.values() or [table.read(header, FIELDS, options)]
     lines = {record.line for record in listing.records}
     for other in others:
@@ -85,7 +91,7 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
         unread={n: title for n, title in listing.unread.items() if n not in assets.values()},
     )
     refuse_contradictions(listing, options, options.currencies[""], "currency", "asset", "unit")
-    _account_for_rest(listing, header, fields["owner"], options)
+    _check_skipped(listing, header, fields["owner"], options)
     owners = _declare(listing, options)
 
     rows: list[Raw] = []
@@ -102,22 +108,22 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     return rows, replace(listing, records=tuple(records))
 
 
-def _account_for_rest(listing: Table, header: Header, name_column: int, options: Reading) -> None:
-    """Check the unread columns and rows. A name in an otherwise empty row looks like a heading or
-    a note, but may be an institution whose balance is blank."""
+def _check_skipped(listing: Table, header: Header, name_column: int, options: Reading) -> None:
+    """Make sure that no column or row is skipped unnoticed. A row with only a name is skipped as a
+    heading, but may be an institution whose balance is blank, so the user is told of it."""
     rows = (row for row in listing.remarks if row.line > header.sheet.rows[header.index].line)
-    lone = [row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column]]
-    records = inline(options.lines | {str(row.line): "record" for row in lone})
+    name_only = [row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column]]
+    records = inline(options.lines | {str(row.line): "record" for row in name_only})
     verb = "set" if options.lines else "add"
-    advice = f"rows with only a name are skipped: {listed(quoted(row.text) for row in lone)}; "
+    advice = f"rows with only a name are skipped: {listed(quoted(row.text) for row in name_only)}; "
     advice += f"if they are institutions with blank balances, {verb} lines = {records} instead"
     try:
         account_for(listing, (), options)
     except OptionNeeded as question:
-        if lone:
+        if name_only:
             question.details.append(advice)
         raise
-    if lone and SECTION not in (*options.where, *options.ignore):
+    if name_only and SECTION not in (*options.where, *options.ignore):
         options.summary.warn(advice)
 
 
@@ -135,7 +141,7 @@ def _check_options(titles: dict[str, str], options: Reading) -> None:
         raise FileError(text, remedy=Remedy.STATED)
 
 
-def _for_column(title: str, options: Reading) -> Reading:
+def _column_options(title: str, options: Reading) -> Reading:
     """The options for one asset's column, whose own unit overrides ``units.amount``."""
     unit = options.units.get(title) or options.units.get("amount")
     return replace(options, units={"amount": unit} if unit else {})
@@ -191,7 +197,7 @@ def _balances(
 
 
 def _declare(listing: Table, options: Reading) -> dict[int, str]:
-    """Add the parties with their places and accounts; return the party of each line."""
+    """Add the parties, with their cities and accounts; return a map from line number to party."""
     directory = options.directory
     _question_roles(listing, options)
     if nameless := [record.line for record in listing.records if "owner" not in record.cells]:
@@ -207,7 +213,7 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
             repeats[record.line] = f"{directory.shown(party)} is also on line {lines[party]}"
     if repeats:
         coded = {record.line for record in listing.records if "id" in record.cells}
-        raise _repeated(repeats, has_ids=coded >= repeats.keys())
+        raise _duplicates_error(repeats, has_ids=coded >= repeats.keys())
     created = [party for party in lines if party not in earlier]
     _question_custodians(dict(zip(lines, listing.records, strict=True)), listing, options)
     for party, record in zip(lines, listing.records, strict=True):
@@ -230,9 +236,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     return {line: party for party, line in lines.items()}
 
 
-def _repeated(repeats: dict[int, str], *, has_ids: bool) -> FileError:
-    """The error for rows that repeat a party. ``repeats`` maps each line to a clause that says
-    so."""
+def _duplicates_error(repeats: dict[int, str], *, has_ids: bool) -> FileError:
+    """The error for parties that are listed twice. ``repeats`` maps each line to its message."""
     first, *others = repeats
     text = f"{repeats[first]}, but a list of participants has one row for each"
     if others:
@@ -282,8 +287,10 @@ def _party(record: Record, options: Reading) -> str:
     name = names.renamed(cells["owner"], options)
     code = names.renamed(cells["id"], options) if "id" in cells else ""
     role = role_key(names.renamed(cells["role"], options)) if "role" in cells else ""
+    # A cell has no line number if its value comes from the option ``defaults``.
     is_stated = bool(role and cells["role"].line)
     party = directory.coded_party(code, name) if code else directory.party(name)
+    # A party that exists only because a validator has its id has no role yet, and counts as new.
     if party and not directory.is_only_node(party):
         declared = str(directory.parties.get(party, {}).get("role", "investor"))
         if is_stated and PARTY_ROLES[role] != PARTY_ROLES.get(declared):

@@ -3,6 +3,9 @@
 The result is in *scenario notation*, the way a scenario file writes amounts: the cell "1.5" under
 the header "EUR million" becomes "1500000.00 EUR". ``amount_units`` finds the currency and the
 scale. A cell may also be in scenario notation already.
+
+A *series* is one issue of a bond or commodity. ``options.summary`` collects totals and warnings for
+the user. ``options.earlier`` notes the amounts that release 0.2.0 read differently.
 """
 
 from __future__ import annotations
@@ -60,15 +63,16 @@ def money(
 ) -> str:
     """Read a cell as a scenario amount, and add it to the file's totals. Raises ``FileError``.
 
-    ``asset`` is the row's currency or series; ``default`` replaces the home currency.
+    ``key`` names the cell's column, and ``asset`` is the row's currency or series, if known.
+    ``default`` is the currency to assume, instead of the scenario's own, if nothing names one.
     """
     cell = record.required(key)
     text = None if asset else in_notation(cell, options)
-    # Scenario notation with exactly two decimals, the usual case, has only one reading.
+    # "500.00 EUR" is unambiguous. With any other number of decimals, a point may mark thousands.
     if text is not None and str(cell.value).partition(" ")[0][-3:-2] != ".":
         text = text if _keeps_notation(table, cell, options) else None
     if text is None:
-        text = _converted(table, record, options, key, asset, default)
+        text = _convert_cell(table, record, options, key, asset, default)
     elif options.earlier.loaded:
         options.earlier.add_text(str(cell.value))
     amount, summary = parse_amount(text, options.decimals), options.summary
@@ -81,11 +85,11 @@ def money(
 
 
 def _keeps_notation(table: Table, cell: CellEntry, options: Reading) -> bool:
-    """Whether a cell that looks like scenario notation is to be read as such. If that reading may
-    surprise the user, the summary's ``amount_doubt`` says so."""
+    """Whether the point in a cell such as "500.000 EUR" is a decimal point, as scenario notation
+    has it. If the file doesn't settle this, assume so and leave a warning in ``amount_doubt``."""
     number, *_, asset = cell.text.split()
     is_series = asset in options.series_places
-    if decimal_mark(number) == "?" and cell.column and not is_series:
+    if decimal_mark(number) == "?" and cell.column and not is_series:  # "?" means ambiguous
         if mark := table.numbers(cell.column).mark:
             return mark == "."  # beside "1.500.000 EUR", the point of "500.000 EUR" is no decimal
     elif not is_series:
@@ -108,6 +112,7 @@ def in_notation(cell: CellEntry, options: Reading) -> str | None:
     ):
         return None
     try:
+        # Three words are a face value, such as "1000.00 PHP RTB-31": (amount, its currency).
         face = parse_face(cell.value, options.decimals) if cell.value.count(" ") > 1 else None
         if face and face[0].asset in options.series_places and face[0].asset not in options.metals:
             is_in_its_currency = options.currencies.get(face[0].asset) == face[1]
@@ -117,10 +122,12 @@ def in_notation(cell: CellEntry, options: Reading) -> str | None:
     except UnitError:
         return None
     if amount.asset in options.minor_codes and not major:
+        # The scenario writes this currency in minor units, so "150 EUR" means 1.50 EUR.
         cells = [cell.value]
         if errors := from_minor(cells, options.minor_codes):
             raise FileError(errors[0].message, cell.line, cell.column)
         return cells[0]
+    # The word after the number was taken for an asset, but it may be a scale or a currency sign.
     is_declared = amount.asset in options.currencies or amount.asset in options.decimals
     if not (is_declared or amount.asset in CURRENCIES) and is_unit(amount.asset, options.codes):
         return None  # such as "150 kr"
@@ -129,9 +136,9 @@ def in_notation(cell: CellEntry, options: Reading) -> str | None:
             return None
         options.summary.warn(f'"{amount.asset}" after an amount is read as the series, not a unit')
     elif not is_declared and len(amount.asset) <= 3 and not amount.asset.isupper():
-        _, users = local_sign(f"({amount.asset})", options.codes)
-        if users and options.codes.isdisjoint(users):
-            text = f'"{amount.asset}" is a sign of {" or ".join(users)}; add the right code '
+        _, sign_codes = local_sign(f"({amount.asset})", options.codes)
+        if sign_codes and options.codes.isdisjoint(sign_codes):
+            text = f'"{amount.asset}" is a sign of {" or ".join(sign_codes)}; add the right code '
             raise FileError(f"{text}to genesis.currencies", cell.line, cell.column, Remedy.STATED)
     return show_amount(amount, options.decimals)
 
@@ -154,45 +161,45 @@ def states_unit(table: Table, key: str) -> bool:
     )
 
 
-def _converted(
+def _convert_cell(
     table: Table, record: Record, options: Reading, key: str, asset: str, default: str
 ) -> str:
     """Apply the scale, sign and rounding to a cell's number; return it in scenario notation."""
-    cell, currencies, tokens = record.cells[key], options.currencies, options.decimals
+    cell, currencies, token_decimals = record.cells[key], options.currencies, options.decimals
     if asset not in currencies and asset.upper() in CURRENCIES:
         asset = asset.upper()
-    number, beside = (Decimal(0), "") if cell.value in NIL else table.figure(cell)
+    number, cell_unit = (Decimal(0), "") if cell.value in NIL else table.figure(cell)
     number = abs(number) if options.negative else number
-    if beside in tokens:  # "1.625 USDC" that is too fine, or beside a column of assets
-        if asset and currencies.get(asset) != beside:
+    if cell_unit in token_decimals:  # the cell names a token, as in "1.625 USDC"
+        if asset and currencies.get(asset) != cell_unit:
             text = (
-                f"the amount is in {beside}, but its row's currency is "
+                f"the amount is in {cell_unit}, but its row's currency is "
                 f"{currencies.get(asset, asset)}"
             )
             raise FileError(text, cell.line, cell.column)
-        asset, beside = asset or beside, ""
-    in_column = asset
+        asset, cell_unit = asset or cell_unit, ""
+    row_asset = asset
     asset = asset or next(
-        (word for word in options.units.get(key, "").split() if word in tokens), ""
+        (word for word in options.units.get(key, "").split() if word in token_decimals), ""
     )
-    asset, scale = asset_and_scale(table, record, options, key, beside, asset, default)
+    asset, scale = asset_and_scale(table, record, options, key, cell_unit, asset, default)
     # With `genesis.rules_version = 1`, every asset has two decimals, like PKR.
     currency = "PKR" if options.first_rules else currencies.get(asset)
-    decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
+    decimals = places_of(currency or asset, token_decimals, 0 if currency else FACE_PLACES)
     if not options.first_rules:
         decimals = options.series_places.get(asset, decimals)
     if scale in (None, 1) and decimals < 3:
-        _doubt_point(table, cell, options)
+        _question_decimal_point(table, cell, options)
     if scale == MINOR:
         number = number.scaleb(-decimals)
     number *= scale or 1
     if options.earlier.loaded:
-        options.earlier.add_cell(str(cell.value), number, words(beside), in_column, decimals)
+        options.earlier.add_cell(str(cell.value), number, words(cell_unit), row_asset, decimals)
     if options.implied_decimals:
         number = number.scaleb(-options.implied_decimals)
         options.summary.note(f"{PLURALS[key]} are divided by 10^{options.implied_decimals}")
     if number.scaleb(decimals) > MAX_AMOUNT and not options.implied_decimals:
-        _refuse_undivided(cell)
+        _suggest_implied_decimals(cell)
     is_too_fine = number > 0 and not _is_whole(number, decimals)
     if is_too_fine and options.rounding:
         minor = number.scaleb(decimals).to_integral_value(ROUNDINGS[options.rounding])
@@ -200,7 +207,7 @@ def _converted(
         count, change = rounded.get(asset, (0, Decimal(0)))
         rounded[asset] = count + 1, change + (number - exact)
     try:
-        return show_amount(whole_amount(number, asset, decimals), tokens)
+        return show_amount(whole_amount(number, asset, decimals), token_decimals)
     except UnitError as error:
         message = f"{error}, got {quoted(str(cell.value))}"
         if number > 0 and currency == asset and asset not in CURRENCIES and not decimals:
@@ -212,8 +219,9 @@ def _converted(
         raise FileError(message, cell.line, cell.column) from None
 
 
-def _doubt_point(table: Table, cell: CellEntry, options: Reading) -> None:
-    """Question the point of "500.000" in a currency that doesn't have three decimals."""
+def _question_decimal_point(table: Table, cell: CellEntry, options: Reading) -> None:
+    """Ask the user whether "500.000" means half a million, unless its column settles that. This is
+    called only for assets with fewer than three decimals."""
     if isinstance(cell.value, str) and cell.column and not options.implied_decimals:
         numbers = table.numbers(cell.column)
         if numbers.ambiguous and not numbers.mark:
@@ -228,8 +236,9 @@ def readable_numbers(table: Table, cells: Iterable[CellEntry]) -> Iterator[Decim
             yield table.figure(cell)[0]
 
 
-def _refuse_undivided(cell: CellEntry) -> None:
-    """Raises ``OptionNeeded`` to suggest ``implied_decimals`` for an oversized whole number."""
+def _suggest_implied_decimals(cell: CellEntry) -> None:
+    """Raises ``OptionNeeded`` for an oversized whole number. It probably counts a token's smallest
+    units, so the error suggests the option ``implied_decimals``."""
     if str(cell.value).isdigit() and len(str(cell.value)) <= 45:
         text = f"the value is too large, got {quoted(str(cell.value))}; the limit is 10^17 minor "
         text += "units; look up the decimals of its token; if it has the usual 18"

@@ -4,7 +4,11 @@ The text may come from a scenario, a cell, a header or a title. ``with_codes`` r
 signs while the text still has its punctuation, and ``unit_of`` reads the resulting words.
 ``titles`` searches whole sentences for units.
 
-The *users* of a sign are the currencies that it may mean. ``codes`` are the scenario's currencies.
+A *sign* is a currency's symbol or abbreviation, such as "kr". Its *users* are the currencies that
+it may mean, here SEK, NOK and DKK. ``codes`` are the scenario's currencies.
+
+Many regular expressions below match not a title's text but its *letters*: one letter for the class
+of each word, as listed in ``_letter``. "Rs in million" becomes "CiS": currency, "in", scale.
 """
 
 from __future__ import annotations
@@ -70,7 +74,7 @@ CURRENCY_WORDS: Final[dict[str, tuple[str, ...]]] = {
 """The currencies that a word may mean in any scenario, the usual one first. Further signs come
 from the Unicode CLDR, for the scenario's own currencies."""
 _SHARED: Final = ("rs", "rupee", "rupees", "$", "dollar", "dollars", "£", "¥")
-"""The entries of ``CURRENCY_WORDS`` that further currencies use."""
+"""The words in ``CURRENCY_WORDS`` that may also mean currencies which are not listed there."""
 USUAL_CURRENCIES: Final = frozenset(code for word in _SHARED for code in CURRENCY_WORDS[word])
 """The currencies that a shared sign means if the scenario has others that use it too."""
 
@@ -144,7 +148,9 @@ def _users_by_sign(codes: Codes) -> dict[str, list[str]]:
             is_free = sign in _SHARED or sign not in MONEY
             if is_free and code not in CURRENCY_WORDS.get(sign, ()):
                 users.setdefault(sign, []).append(code)
-    for sign, sharing in users.items():  # C$ is the córdoba before it is the Canadian dollar
+    # Prefer official signs to customary ones: C$ is the córdoba, not the Canadian
+    # dollar.
+    for sign, sharing in users.items():
         official = [
             code for code in sharing if sign not in map(words, CUSTOMARY.get(code, "").split())
         ]
@@ -170,7 +176,7 @@ _BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
 
 def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Match[str], list[str]]]:
     """Yield each sign in a text that ``CURRENCY_WORDS`` lacks, with the currencies that use it."""
-    said = words(text).split()
+    all_words = words(text).split()
     has_currency = "C" in _classified(text)[1]
     for match in _SIGN.finditer(text):
         sign, key = match[0], words(match[0])
@@ -181,17 +187,17 @@ def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Matc
             # "S/ IVA" (without tax) and "B/F" (brought forward) are abbreviations.
             if not after.lstrip()[:1].isalpha() or words(after).split()[0] in MONEY:
                 users = currencies_with_sign(sign)
-        elif match["symbol"] and not is_known:
+        elif match["symbol"] and not is_known:  # such as "R$"
             users = _users_by_sign(codes).get(key) or currencies_with_sign(sign)
             if is_title and not users:
                 users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
         elif has_currency or not _is_place_of_unit(before, sign, after, is_title=is_title):
             continue
-        elif len(key) == 1 and key in SCALES and sum(word in SCALES for word in said) > 1:
+        elif len(key) == 1 and key in SCALES and sum(word in SCALES for word in all_words) > 1:
             users = [code for code in sorted(codes) if key.upper() in signs_of(code)]  # K'000
-        elif not is_known and not (is_title and key in _ALSO_WORDS):
+        elif not is_known and not (is_title and key in _ALSO_WORDS):  # a plain word, such as "kr"
             users = _users_by_sign(codes).get(key, [])
-            if is_title and not users and len(key) > 1 and not SCALES.keys().isdisjoint(said):
+            if is_title and not users and len(key) > 1 and not SCALES.keys().isdisjoint(all_words):
                 users = currencies_with_sign(sign)
             is_short_unit = len(key) < 3 and before.endswith("(") and after.startswith(" in ")
             if is_title and not users and is_short_unit:  # "(R in millions)" in another market
@@ -236,7 +242,10 @@ _ALSO_WORDS: Final = ("db", "dt", "gold", "mark", "real", "silver", "unit", "won
 
 @lru_cache(maxsize=32)
 def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
-    """A header's sign that ``MONEY`` lacks, and its users among ``codes``, or else in the world."""
+    """Find a currency sign in a header that is not among the common words of ``MONEY``.
+
+    Return the sign and its users among ``codes``, or else among all currencies; ("", ()) if none.
+    """
     bracketed = words(" ".join(_BRACKETED_WORD.findall(header))).split()
     unknown = [word for word in words(header).split() if word not in MONEY]
     for word in unknown:
@@ -246,7 +255,7 @@ def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
         if sign in _ALSO_WORDS or not (is_in_place or is_last):
             continue
         users = _users_by_sign(codes).get(sign)
-        # Most letters are a sign somewhere, and the signs of the world are slow to load.
+        # Loading all currencies' signs is slow, and almost any single letter would match one.
         if not users and not re.fullmatch("[a-qs-z%#]", sign) and (is_in_place or len(sign) <= 3):
             users = _users_by_sign(frozenset(CURRENCIES)).get(sign)
         if users:
@@ -280,12 +289,13 @@ _DATE: Final = re.compile(
 )
 _THOUSANDS: Final = re.compile(r"(?i)(\b(?:in|x) ?(?:\S{1,3} )?)1((?:[ ,.']?000)+)(?!\d)")
 _OTHER_UNIT: Final = re.compile(r"[Ss]ow|ai[ow]")
-"""Matches a phrase like "in millions of pesos", in the letters of ``_letter``."""
+"""Matches the letters of a phrase with an unknown unit, such as "in millions of pesos"."""
 _UNKNOWN_SCALE: Final = re.compile(
     r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iC?w$|^w{1,2}o?C$|^Cw$"
 )
 """Matches unknown words where a unit stands, as in "(dalam jutaan)", "in tkr" or "EUR tys."."""
 _MULTIPLE: Final = re.compile(r"(?:[i(]C?w{1,2}o?|^wo|No)S")
+"""Matches a scale after a possible factor, as in "in tens of millions"."""
 _AMOUNTS: Final = ("amounts", "figures", "values", "beträge", "montants")
 _FILLERS: Final = ("are", "stated", "expressed", "shown", "us", "pak", "pakistani")
 _NO_UNITS: Final = ("face", "nominal", "par", "brackets", "parentheses", "bold", "the", "this")
@@ -296,9 +306,7 @@ _LEADS: Final = ("in", "en", "x", "currency", "ccy", "unit", "units", "währung"
 def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
     """Find the units that titles and notes give for a whole table.
 
-    Each word is classified as a letter (see ``_letter``), so that regular expressions can match
-    phrases: "Rs in million" becomes "CiS". A unit next to a figure, as in "Target (Rs million):
-    500", is that of the figure, not of the table.
+    A unit next to a figure, as in "Target (Rs million): 500", belongs to that figure only.
     """
     units = Titles()
     for row in rows:
@@ -307,8 +315,8 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
         for _, sharing in _signs(text[:_MAX_SEARCHED], codes, is_title=True):
             units.currencies.setdefault(tuple(sharing), row)
         tokens, letters = _classified(text)
-        # The tokens lack the "US" of "US$", which rules out the scenario's other dollars and pesos.
-        users = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes
+        # "US$" must not mean one of the scenario's other dollars, but ``tokens`` omit the "US".
+        candidates = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes
         if _MULTIPLE.search(letters):
             units.multiple = row
         # A figure beside a scale may be a factor ("in 100 million") or a footnote's number.
@@ -319,7 +327,9 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
             units.unreadable = units.unreadable or row
         if _OTHER_UNIT.search(letters):
             units.unknown = row
-        # Blank out each figure with its own unit, and then look for the phrases that state a unit.
+        # Blank out each figure with its own unit. Then look for the phrases that state the table's
+        # unit: "Rs in million", "millions of EUR", "in millions", "(millions)", "in EUR", or one
+        # word.
         letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda match: "w" * len(match[0]), letters)
         phrases = (
             r"C+[i(]*[Ss]+|[Ss]+[oi]?C+|i[Ss]+(?![so]?C)|\(S+\)|^S+$|(?<=[i(])C+(?![i(]*[Ss])|^C+$"
@@ -328,7 +338,7 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
             named = zip(tokens[phrase.start() : phrase.end()], phrase[0], strict=True)
             try:
                 unit = unit_of(
-                    " ".join(token.lower() for token, kind in named if kind in "CSs"), users
+                    " ".join(token.lower() for token, kind in named if kind in "CSs"), candidates
                 )
             except ValueError:
                 units.unclear = row
@@ -337,6 +347,7 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
                 units.scales.setdefault(unit.scale, row)
             if unit.currency:
                 units.currencies.setdefault(unit.currency, row)
+        # A currency or scale outside those phrases may or may not apply to the table.
         rest = re.sub(phrases, lambda match: "w" * len(match[0]), letters)
         for token, letter in zip(tokens, rest, strict=True):
             if letter == "C":
@@ -347,8 +358,8 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
 
 
 def suggested_scale(text: str, default: str) -> str:
-    """The scale that a text seems to name, with its factor: "100 million". It is "?" if the factor
-    isn't understood, and ``default`` if the text names no scale."""
+    """The scale to suggest to the user for an unclear text, with any factor, as in "100 million".
+    Return "?" if the factor isn't understood, and ``default`` if the text names no scale."""
     tokens, letters = _classified(text)
     phrase = re.search(r"(?:[Nn]o?C?)*S(?:o?S)*(?:C?i?N)?|[Nn]s|ioC?N[Ss]*", letters)
     if phrase is None:
@@ -360,8 +371,8 @@ def suggested_scale(text: str, default: str) -> str:
 
 
 def header_scale(header: str, codes: Codes) -> str:
-    """The scale that a header with an unclear unit seems to name, as "Saldo (mnkr)" names millions
-    of kronor. It is "?" if the header names none, or if its word has several meanings."""
+    """The scale to suggest for a header in a local language: "million" for "Saldo (mnkr)".
+    Return "?" if the header names no scale, or if its word has several meanings."""
     bracketed = " ".join(re.findall(r"[(\[](.*?)[)\]]", header))
     unit = words(bracketed).replace(" ", "")
     if unit_named(unit):  # "t" may be tonnes, thousands or trillions
@@ -380,12 +391,12 @@ def header_scale(header: str, codes: Codes) -> str:
 
 
 def scale_word(scale: int) -> str:
-    """A scale as the option ``units`` takes it."""
+    """Spell a scale as the file option ``units`` expects it, such as "million" for 10**6."""
     return _SCALE_WORDS[scale].split()[0] if scale in _SCALE_WORDS else str(scale)
 
 
 def _classified(text: str) -> tuple[list[str], str]:
-    """A title's words, and the letter of each."""
+    """Split a title into words; return them, and a string with the ``_letter`` of each."""
     text = _THOUSANDS.sub(lambda match: match[1] + " 000" * match[2].count("000"), text)
     written = (
         token for token in _TOKEN.findall(_DATE.sub(" the ", text)) if token.lower() not in _FILLERS

@@ -2,7 +2,10 @@
 
 These currencies are the sign's *users*. A sign means the currency that the file states, or else the
 scenario's only one with that sign. In other cases the user is warned or asked, and is shown the
-option that settles the matter.
+option that settles the matter. ``OptionNeeded`` asks, and a ``Proposal`` only warns.
+
+Throughout, ``key`` names a column's field, such as "amount". The option ``units`` states a field's
+currency and scale (multiplier), as in "SEK million", or "SEK ones" for no scale.
 """
 
 from __future__ import annotations
@@ -33,10 +36,11 @@ _LAST_LETTER: Final = re.compile(r"[\s(\[]([A-Z]\$?)\.?[)\]]?$")
 def chosen_currency(
     sign: str, users: Iterable[str], options: Reading, setting: Callable[[str], dict[str, Any]]
 ) -> str:
-    """The scenario's currency among the ``users`` of a sign, or the first user if it has none.
+    """Pick the one of a sign's ``users`` that the scenario has; if it has none, the first user.
 
-    Of several, the sign's usual currency is taken with a warning; without one, this raises
-    ``OptionNeeded``. ``sign`` describes the sign, and ``setting`` gives the options for a code.
+    If the scenario has several, prefer a widespread one (``USUAL_CURRENCIES``) and warn, or else
+    raise ``OptionNeeded``. ``sign`` describes the sign for these messages, and ``setting(code)``
+    returns the file options with which the user would select the currency ``code``.
     """
     users = list(users)
     fitting = [code for code in users if code in options.currencies]
@@ -56,11 +60,12 @@ def chosen_currency(
 def currency_of_amount(
     named: tuple[str, ...], beside: str, key: str, default: str, options: Reading
 ) -> str:
-    """The currency of an amount whose sign fits all those ``named``."""
+    """Pick an amount's currency among those that its sign may mean (``named``). ``beside`` is the
+    text next to the number, and ``default`` the currency of the row's security, if any."""
     if len(named) == 1:
         return named[0]
     if default in named and USUAL_CURRENCIES.isdisjoint(options.currencies.keys() & named):
-        return default  # the currency of the row's security
+        return default
     sign = quoted(beside) if beside else f"the currency sign of the {key}"
     stated = options.units.get(key, "")
     return chosen_currency(
@@ -71,12 +76,15 @@ def currency_of_amount(
 def header_currency(
     table: Table, key: str, stated: tuple[str, ...], asset: str, options: Reading
 ) -> tuple[str, ...]:
-    """The currencies that fit a local sign in a column's header, among any that are ``stated``
-    elsewhere. Raises ``OptionNeeded`` if none does."""
+    """Narrow down a column's possible currencies by a sign in its header, such as "kr".
+
+    ``stated`` are the currencies that the file or options name elsewhere, and ``asset`` is the
+    row's currency. If the sign contradicts them, the user is warned or asked.
+    """
     header = table.headers.get(key, "")
     sign, users = local_sign(header, table.codes)
     if asset in stated and len(table.codes.intersection(users)) < 2:
-        return stated  # the row's own currency outweighs a word that may be no sign at all
+        return stated  # trust the row: the header's word may not be a currency sign at all
     fitting = tuple(code for code in users if code in (stated or table.codes))
     if users and not fitting:
         cause = f"{quoted(sign)} in {quoted(header)} is a sign of {' or '.join(users)}, "
@@ -90,8 +98,12 @@ def header_currency(
 def foreign_currency(
     table: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
 ) -> str:
-    """The usual currency of a cell's sign, if the sign may set its row apart from bare amounts in
-    the column's stated currency, as "$ 5" may among pesos. Otherwise empty."""
+    """Detect a cell in a foreign currency, and return that currency with a warning; otherwise "".
+
+    In a column of pesos whose other cells have no sign, "$ 5" probably means dollars, although
+    pesos use that sign too. ``places`` has the unit that the cell states, and then those that its
+    row and column state.
+    """
     if len(places[0].currency) < 2 or "" not in table.marks(key) or not is_unit(beside):
         return ""
     usual = unit_of(beside).currency
@@ -126,7 +138,7 @@ def doubt_last_letter(table: Table, key: str, assumed: str, options: Reading) ->
 
 
 def has_ambiguous_scale(header: str, codes: Codes) -> bool:
-    """Whether the scale in a header may mean something else, so that ``units`` may overrule it."""
+    """Whether a header's scale may mean something else, as "K" may be thousands or kwacha."""
     ending = _LAST_LETTER.search(header)
     if ending and is_sign(ending[1], codes):
         return True
@@ -134,7 +146,8 @@ def has_ambiguous_scale(header: str, codes: Codes) -> bool:
 
 
 def doubt_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> None:
-    """Report a letter at a ``place`` that is read as a scale, but is a currency's sign too."""
+    """Warn or ask about a letter such as "K" that is both a scale and a currency's sign. ``place``
+    says where it stands, for the message."""
     code = min(code for code in options.codes if letter in signs_of(code))
     remedy = {key: f"{code} ones"}
     if options.has_strict_signs and key not in options.units:
@@ -146,7 +159,8 @@ def doubt_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> 
 
 
 def doubt_column_sign(header: str, unit: str, asset: str, options: Reading) -> None:
-    """Report a column of a list of participants whose ``unit`` fits others beside its ``asset``."""
+    """Warn or ask if a column was taken to hold the currency ``asset``, but the sign in its header
+    (``unit``) also fits another of the scenario's currencies."""
     users = unit_of(unit, options.codes).currency if is_unit(unit) else ()
     if asset in users:
         sign = f"the currency of {quoted(header)}"

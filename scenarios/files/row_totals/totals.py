@@ -1,12 +1,15 @@
 """Separates totals and averages from the *records*, the genuine rows of a data file's table.
 
-A label such as "Total" only makes a row a candidate, because a firm may have that name. A candidate
-that fills the columns of a record is a record. Any other must equal the sum of its rows, or the
-file is refused. The user is also asked about a first or last row that equals the sum of all others,
-whatever its label.
+A total that is read as a record would count the money twice. But a label such as "Total" is not
+proof, because a firm may have that name. So a labelled row is judged by its other cells:
 
-Only a row that the option ``where`` selects may cause a refusal. The questions are therefore
-collected in ``Doubts``, and raised after the selection.
+- If it fills all the columns that records fill, it is a record.
+- Otherwise it must equal the sum of a group of rows, and is then dropped as a total.
+- In doubt, loading fails with a *question* (``OptionNeeded``), which the option ``lines`` answers.
+  The same goes for an unlabelled first or last row that equals the sum of all others.
+
+The option ``where`` selects rows later, and only those may raise a question. So questions are
+collected in ``Doubts`` first. Under version 1 of the scenario format, some of them only warn.
 """
 
 from __future__ import annotations
@@ -55,7 +58,7 @@ class _TotalOrRecordError(OptionNeeded):
 
 
 class Doubts:
-    """The rows that only the user can tell from totals. They count as records until ``ask``."""
+    """The rows that may be totals or records. They are kept as records until ``ask`` is called."""
 
     def __init__(self) -> None:
         self.questions: Final[dict[int, _TotalOrRecordError]] = {}
@@ -77,8 +80,9 @@ class Doubts:
     def warn_if_total_of_groups(
         self, record: Record, group_columns: list[int], options: Reading
     ) -> None:
-        """Warn of a questioned row that is left out although it names no other group. It may add up
-        the selected rows too, and show that some are missing."""
+        """Warn of a possible total that ``where`` left out, unless its ``group_columns`` name
+        another group. It may be a grand total, whose mismatch would show that selected rows are
+        missing."""
         groups = map(record.at, group_columns)
         if all(not group or LABEL.search(group) for group in groups):
             cause = self.questions[record.line].cause
@@ -92,9 +96,11 @@ def without_totals(
     notes: list[int],
     options: Reading,
 ) -> tuple[list[Record], Doubts]:
-    """The records without totals and averages, and the doubts about them. A total may include the
-    rows that are ``skipped``. ``notes`` are the lines of headings and notes. Only the sections that
-    ``where`` selects are judged."""
+    """Return the records without totals and averages, and the doubtful rows.
+
+    ``skipped`` are rows that the user left out, but that a total may include. ``notes`` are the
+    line numbers of headings and notes. Only the sections that ``where`` selects are judged.
+    """
     doubts = Doubts()
     key = next((column.key for column in columns if column.summed), "")
     labels = {
@@ -108,10 +114,8 @@ def without_totals(
     peers = [row for row in chosen if row.line not in labels] or plain
     if not labels or not plain:
         return list(table.records), doubts
-    numeric, value = (
-        {column.key for column in columns if column.numeric},
-        partial(amount_of, table, key),
-    )
+    numeric = {column.key for column in columns if column.numeric}
+    value = partial(amount_of, table, key)
     # The fields that every unlabelled row fills. A labelled row that fills them too is a record.
     fields = {
         field
@@ -137,13 +141,13 @@ def without_totals(
     verdicts = {}
     for record in (row for row in chosen if row.line in labels):
         try:
-            verdicts[record.line] = _judged(record, labels[record.line], usual, all_sums, options)
+            verdicts[record.line] = _classify(record, labels[record.line], usual, all_sums, options)
         except _TotalOrRecordError as question:
             doubts.questions[record.line] = question
     likely = {line: labels[line] for line, verdict in verdicts.items() if verdict == "likely total"}
     if options.is_strict:
         doubts.likely_totals.update(likely)
-    else:  # Schema 1 drops them with a warning.
+    else:  # Version 1 of the scenario format drops them with a warning.
         _doubt_likely_totals(likely, options)
     dropped = {line for line, verdict in verdicts.items() if verdict != "record"} - doubts.lines
     if dropped:
@@ -157,12 +161,15 @@ def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
         options.doubt(text, ANSWERS, min(labels), lines={str(line): "total" for line in labels})
 
 
-def _judged(
+def _classify(
     record: Record, label: str, usual: list[int], all_sums: list[Sums], options: Reading
 ) -> Literal["record", "likely total", "total"]:
-    """Decide if an incomplete row is a total or a record; records fill the ``usual`` columns."""
+    """Decide whether a labelled row that lacks some fields is a total or a record.
+
+    ``usual`` are the columns that all records fill. ``all_sums`` has each way to add the rows up.
+    """
     total, is_plain = all_sums[0].value(record), bool(_TOTAL.fullmatch(words(label)))
-    count = max(sums.rows_of(record) for sums in all_sums)
+    count = max(sums.rows_of(record) for sums in all_sums)  # the rows that add up to it; 0 if none
     has_gap = any(record.at(n) in ("", *NIL) for n in usual)
     if not label:
         return "total" if count and has_gap else "record"
@@ -189,8 +196,8 @@ def _question_complete(record: Record, label: str, sums: Sums, options: Reading)
 
 
 def _question_difference(record: Record, label: str, sums: Sums, options: Reading) -> None:
-    """Raises ``OptionNeeded`` for a total that differs from its rows. Under schema 1, a difference
-    that their rounding may explain is a warning."""
+    """Raises ``OptionNeeded`` for a total that differs from the sum of its rows. Unless reading is
+    strict, a difference that rounding can explain only gives a warning."""
     total, expected, count = sums.difference(record)
     text = f"{quoted(label)} may be a total, but {mismatch(total, expected)}"
     if options.is_strict or abs(total - expected) > rounding_error(total, count):
@@ -216,8 +223,8 @@ def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
 
 
 def question_timeless(log: Table, options: Reading) -> None:
-    """Raises ``OptionNeeded`` for the rows of a log that have only a label beside their amounts, as
-    a total has in any language. Without a time, they can't be read as payments."""
+    """Raises ``OptionNeeded`` for rows of a payment log that have only a label and amounts, but no
+    time. They are probably totals, with a label in a language that ``LABEL`` doesn't cover."""
     if options.unreadable:
         return
     labels = {}
@@ -239,7 +246,8 @@ def question_timeless(log: Table, options: Reading) -> None:
 
 
 def _label(record: Record, key: str, options: Reading) -> str | None:
-    """A row's label, such as "Total", or None; empty if only the column ``key`` is filled."""
+    """A row's label, such as "Total", or None if it has none. A row with nothing but a number in
+    the summed column ``key`` may be a total too, and gets the label ""."""
     if options.lines.get(str(record.line)) == "record":
         return None
     filled = [cell for cell in record.row if cell != ""]

@@ -1,7 +1,7 @@
-"""Warns where the cash transfers that pile up in an outage will settle in a random order.
+"""Warns if an outage will make a scenario's cash transfers settle in a random order.
 
-From schema 4 (a version of the scenario format), they keep their planned order. In older files,
-they race once the outage ends, so it is chance which payer runs out of money.
+Transfers pile up during an outage. From version 4 of the scenario format (``schema = 4``), they
+then settle in their planned order. In older files they race, so chance decides who runs short.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ MIN_OUTAGE_US: Final = 60_000_000
 
 
 def backlog_warnings(scenario: Scenario) -> Iterator[str]:
-    """Warn once if an outage holds up the cash transfers of several payers, in a scenario whose
-    days last 24 hours."""
+    """Warn once if an outage holds up the transfers of several payers. Scenarios with compressed
+    days (shorter than 24 hours) get no warning."""
     if scenario.meanings.ordered_transfers or scenario.ordered is False:
         return
     outages = [fault for fault in scenario.faults if fault.OUTAGE]

@@ -1,7 +1,8 @@
 """The verb (scenario action) ``onboard``: registers an investor, a bank, an exchange or a
 registrar, and opens the first account of an investor or a bank (role ``dealer``).
 
-``ONBOARD`` declares the verb for the planner, and ``_parts`` builds its transactions.
+``ONBOARD`` declares the verb's arguments for the scenario loader. ``_parts`` builds its
+transactions, each as ``Part(sender, body)``.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     parts = [governance.registration(verb, role, verb.by)]
     if role == "investor":
         parts.append(Part(parts[0].sender, first_account(id_, parts[0].sender)))
-    elif role == "dealer":  # An exchange needs its licence to open an account.
+    elif role == "dealer":  # An exchange gets no account here: it needs a licence first.
         parts.append(Part(id_, first_account(id_, id_)))
     return parts
 

@@ -1,9 +1,9 @@
 """The verb (scenario action) ``redeem``: withdraws cash or a commodity from the ledger.
 
-The central bank burns cash, and the owner co-signs. The owner redeems a commodity, and the vault
-co-signs.
+Cash is burned by the central bank, and the owner co-signs. A commodity token is exchanged for metal
+by its owner, and the vault co-signs. Bonds are refused, because they are repaid at maturity.
 
-``REDEEM`` declares the verb for the planner, and ``_parts`` builds its transactions.
+``REDEEM`` declares the verb's arguments for the scenario loader.
 """
 
 from __future__ import annotations
@@ -17,11 +17,12 @@ from scenarios.verbs.spec import Need, VerbError
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
+    """Build the verb's transaction, as ``Part(sender, body, co-signers)``."""
     names, verb = planning.names, request.verb
     money = names.money(verb.subject, "redeem")
     series = names.series.get(money.asset)
-    sends = "COMMODITY_REDEEM" if series and series.metal else ""
-    account = names.account(str(verb.from_), money.asset, "from", sends)
+    tx_type = "COMMODITY_REDEEM" if series and series.metal else ""
+    account = names.account(str(verb.from_), money.asset, "from", tx_type)
     if series is None:
         burn = tx.CashBurn(account=account.id, amount=money)
         return [Part(authority(names, verb), burn, (account.owner,))]
@@ -29,7 +30,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         problem = f"{series.id} is repaid to all its holders on {series.maturity_date}"
         raise VerbError("redeem", f'{problem}; use the workload {{ kind = "coupons" }} for that')
     body = tx.CommodityRedeem(series=series.id, account=account.id, amount=money.amount)
-    need = Need(account.id, series.id, money.amount)
+    need = Need(account.id, series.id, money.amount)  # the balance that the transaction takes
     return [Part(account.owner, body, (authority(names, verb, "vault"),), need=need)]
 
 

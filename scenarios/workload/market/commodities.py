@@ -3,9 +3,13 @@
 A vault *attests* the bars that it holds. The ministry (``mof``) and the central bank (``sbp``) may
 then mint tokens up to that weight, which holders trade or redeem for metal.
 
-``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
-any co-signers last, and ``wrong`` sometimes plans invalid ones (*near misses*). ``misses()``
-decides at random whether to make such a mistake.
+The *plan* is the list of transactions to send, in numbered rounds, and ``cycle`` is a cursor in it.
+Its methods take the sender, the transaction, and then any co-signers:
+
+- ``add`` plans a transaction in the current round. ``put`` sometimes adds a corrupted copy too.
+- ``send`` also moves on to the next round, and sometimes sends early, twice or corrupted.
+- ``wrong`` and ``wrong_first`` sometimes plan the given invalid transactions.
+- ``misses()`` decides at random whether to make a mistake; ``branch()`` starts a parallel cursor.
 """
 
 from __future__ import annotations
@@ -40,7 +44,7 @@ def commodities(cycle: Cycle) -> None:
     if plan.allows(RuleSet.metal_offers) and plan.one_in(2):
         _sell(cycle, series, vault, attestation)
         return
-    if cycle.misses():  # the price or the attestation grows old
+    if cycle.misses():  # let the price and the attestation grow stale, and renew only one of them
         cycle.wait_for_day(cycle.day + plan.pick(1, 2, 2))
         if plan.one_in(2):
             cycle.send(vault, attestation)
@@ -67,7 +71,8 @@ def commodities(cycle: Cycle) -> None:
 
 
 def shortfalls(cycle: Cycle) -> None:
-    """Plan that a vault loses stock, that holders run on it, and often that it is filled again."""
+    """Plan that a vault reports too little metal, that a holder redeems tokens meanwhile, and often
+    that the vault is topped up again."""
     plan, participants = cycle.plan, cycle.plan.participants
     mof, sbp = participants.mof, participants.sbp
     series = _claim_commodity(cycle)
@@ -93,13 +98,13 @@ def shortfalls(cycle: Cycle) -> None:
 
 
 def _report_count(cycle: Cycle, series: Series, vault: str, total: int, redeemed: int) -> None:
-    """Plan a vault's report of a count by which its stock and all redemptions add up to ``total``.
+    """Plan a vault's report of its stock. ``total`` is that stock plus all metal redeemed so far.
 
-    No variant that the ledger would accept is sent, so the last count is the vault's true stock.
+    This uses ``add``, because the ledger might accept a corrupted copy with a false stock.
     """
     plan, counted_us = cycle.plan, cycle.plan.time_us(cycle.round)
     report = tx.VaultReport(series=series.id, amount=total, redeemed=0, counted_us=counted_us)
-    # The plan can't know whether the redemption succeeded, so it states the count both ways.
+    # The earlier redemption may have been refused, so send one report for each of the two cases.
     cycle.add(vault, report)
     if redeemed:
         cycle.add(vault, replace(report, amount=total - redeemed, redeemed=redeemed))
@@ -162,6 +167,7 @@ def _attest(cycle: Cycle, series: Series, vault: str, units: int) -> tx.VaultAtt
     return attestation
 
 
+# The generators that the workload picks from; ``kinds`` are the transaction types that each covers.
 FEATURES: Final = {
     "commodities": Feature(
         commodities,

@@ -1,10 +1,11 @@
-"""Keeps the attacks of ``explore --worst`` around the *business* of a long scenario: its planned
-steps.
+"""Times the attacks that ``explore --worst`` tries on a long scenario, so that they hit something.
 
-Such a scenario is idle nearly all the time, and the simulator skips idle time. A brief fault at a
-random time would hit nothing, so it is aimed at a step. A lasting fault that prevents skipping
-would make every idle hour cost CPU time, so it *rests* (is switched off) in the *gaps* between the
-steps.
+Such a scenario, say a week of trading, is idle nearly all the time. Its *business* happens at a few
+moments: its planned transactions (*steps*). Between them lie *gaps*, which the simulator skips.
+
+- A brief fault at a random time would hit nothing, so ``aimed`` moves it to a step.
+- A lasting fault may keep the simulator from skipping, which makes the run very slow. So
+  ``confined`` makes it *rest* (switches it off) in the gaps.
 """
 
 from __future__ import annotations
@@ -29,8 +30,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 AFTERMATH: Final = 8
-"""The number of time-outs for which an attack outlasts a step, even if no request waits any
-more."""
+"""The number of request time-outs for which an attack goes on after a step."""
 TWIN_REST_US: Final = 600_000_000
 """The shortest gap in which a *twin*, a second copy of a Byzantine validator, rests. It is long
 because each new twin must rebuild the ledger."""
@@ -53,7 +53,9 @@ class Business:
         self._base: Final = base
 
     def aimed(self, faults: list[Fault], stream: Stream) -> list[Fault]:
-        """Move faults together, so that the first one is active at a random moment of business."""
+        """Shift all faults by the same time, so that the first is active at a random moment of
+        business. If the first waits for an event (``when``) or repeats (``every``), nothing
+        moves."""
         if not faults or faults[0].when or faults[0].every:
             return faults
         first = faults[0]
@@ -71,8 +73,8 @@ class Business:
         return starts_us
 
     def confined(self, attacked: Scenario, bridged_us: Collection[int]) -> Scenario:
-        """Split each added fault that prevents skipping into one for each period of business. It
-        doesn't rest in the gaps that start at ``bridged_us``."""
+        """Return ``attacked`` with the attack's costly faults switched off in the gaps. They stay
+        on in the gaps whose start times are in ``bridged_us``."""
         base_faults = self._base.faults
         added = attacked.faults[len(base_faults) :]
         parts = (part for fault in added for part in self._parts(fault, bridged_us))

@@ -1,14 +1,15 @@
-"""Draws forged messages from the parts of those that a Byzantine node has sent and received.
+"""Forges messages for a Byzantine node, in a search for safety bugs in a user's protocol.
 
-A receiver nearly always refuses a random value. So a forgery starts from a genuine message, its
-*template*, and replaces one part by a known part of the same shape. Other occurrences of the old
-value are replaced too. The kernel, which runs the nodes, verifies that the attacker could have
-signed each forgery that is sent, so nothing here must be exact.
+The search doesn't understand the protocol's JSON messages, and receivers refuse nearly all random
+values. So a forgery starts from a genuine message, its *template*. One part is replaced by another
+of the same shape that the node has seen, such as a block by another block. Nothing here must be
+exact: the simulator later drops any forgery that the attacker couldn't have signed.
 
-The aim is to replace the *incumbent* (the value that is decided, or leading) by a *rival*. Messages
-name a value by its *token*, a client's request, or by an *id*, such as a block's hash. A message's
-*labels* are its index and round. Each ``_PERCENT`` constant is the probability of the event that
-its docstring describes.
+The aim is to get a *rival* value decided in place of the *incumbent*, the value that is decided or
+leading. Messages name a value by its *token* (a string that stands for client requests) or by an
+*id*, such as a block's hash. The driver's ``tracker`` infers which values a part supports, as a bit
+mask. A ``Place`` is a position in a message that may be changed, and the key ``MARK`` holds an
+object's class name. A message's *labels* are its log index and round.
 """
 
 from __future__ import annotations
@@ -45,20 +46,21 @@ from chainsim.users_protocols.protocol_run.process import Process
 from consensus.declaring.external import field_at
 from nodes.byzantine.forging.signed_parts import parts
 
+# Each constant is the probability of the choice that its docstring describes.
 RIVAL_PERCENT: Final = 60
 """A forgery's last change replaces the incumbent by a rival, which random changes seldom do."""
 KNOWN_RIVAL_PERCENT: Final = 50
-"""The rival is one that a node has voted for, since the attacker's own token has no known id."""
+"""The rival is a value that some node has voted for. Otherwise it is the attacker's own token."""
 SELF_CERTIFIED_PERCENT: Final = 30
 """The rival's certificates have only the attacker's vote, which tests the counting of signers."""
 CERTIFIED_PLACE_PERCENT: Final = 15
-"""A change may hit a value that other validators' votes certify. Few receivers overlook that."""
+"""A change may alter a value that other validators have signed. Receivers mostly notice that."""
 SUBSTITUTE_PERCENT: Final = 80
 """A change also applies to equal values elsewhere, so that the message stays consistent."""
 KEEP_NUMBERS_PERCENT: Final = 35
 """A substitution leaves numbers alone, since they may be equal by coincidence."""
 SPREAD_NUMBERS_PERCENT: Final = 50
-"""A number is also substituted in fields of other names, since a round may recur in a lock."""
+"""A changed number also changes in fields of other names: a round may recur as a locked round."""
 OFF_BY_ONE_PERCENT: Final = 50
 """A number changes by one, which tests the boundaries of comparisons."""
 OWN_TOKEN_PERCENT: Final = 40
@@ -74,7 +76,7 @@ SAME_CLASS_PERCENT: Final = 85
 PADDED_PERCENT: Final = 60
 """A short certificate is padded with the attacker's vote, so that it passes a check of length."""
 VOTE_SET_DRAWS: Final = (1, 3, 8)
-"""Number of vote sets from which a certificate takes the best. With 1, weak sets are tried too."""
+"""The choices for how many vote sets are sampled for a certificate; the best of them is used."""
 
 
 class Forgeries:
@@ -89,11 +91,12 @@ class Forgeries:
         self.templates: Final[dict[str, list[Message]]] = defaultdict(list)
         """The known genuine messages by kind, oldest first."""
         self._parts: Final[dict[Hashable, dict[bytes, Any]]] = defaultdict(dict)
-        """The distinct known parts, oldest first. Each is listed by its field and by its shape."""
+        """Field or shape -> the distinct parts seen with it, by their JSON text, oldest first."""
         self._vote_sets: Final[dict[Hashable, dict[str, Any]]] = defaultdict(dict)
-        """Matching votes by signer. Each is listed by its content, and by its class and labels."""
+        """Sets of votes that could form a certificate, each as {signer: vote}. A vote is in two
+        sets: with the votes of equal content, and with those of equal class and labels."""
         self._places: Final[dict[Message, list[Place]]] = {}
-        self._learnt = 0
+        self._learnt = 0  # the number of messages indexed so far
 
     def learn(self) -> None:
         """Index the messages that the attacker has sent or received since the last call."""
@@ -159,14 +162,14 @@ class Forgeries:
         return draft.document
 
     def _rival(self) -> dict[Hashable, str]:
-        """Choose a rival, and return its token and its id by their shapes. The attacker can't
-        compute an id, so only a rival that some node has voted for has one."""
+        """Choose a rival, and return it as {"token": ..., "id": ...}. The attacker can't compute
+        ids, so its own token comes without one."""
         tracker = self._driver.tracker
         known_ids = self._parts["id"].values()
         ids = [id_ for id_ in known_ids if self._goal.is_rival(tracker.of_part(id_))]
         if ids and self._choices.chance(KNOWN_RIVAL_PERCENT):
             id_ = self._choices.pick(ids)
-            # A block's values include its ancestors', and the newest token is its own.
+            # A block also supports its ancestors' tokens, so take the newest token that matches.
             for token in reversed(self._parts["token"].values()):
                 if tracker.of_token(token) & tracker.of_part(id_):
                     return {"token": token, "id": id_}
@@ -189,21 +192,21 @@ class Forgeries:
             signer_key = self._layout.signer_key(votes[0]) if votes else None
             if signer_key is None or place not in draft.places or self._omits_incumbent(votes):
                 continue
-            own = self._signed(votes[0])
-            # The vote must agree with what stands beside it, such as the round.
-            beside = parts(field_at(draft.document, place.path[:-1]))
-            substitutions = self._to_rival(rival, parts(own).values())
-            for key, value in list(parts(own).items()):
+            own_vote = self._signed(votes[0])
+            # Copy fields such as the round from the object that contains the certificate.
+            enclosing = parts(field_at(draft.document, place.path[:-1]))
+            substitutions = self._to_rival(rival, parts(own_vote).values())
+            for key, value in list(parts(own_vote).items()):
                 if type(value) is str and value in substitutions:
-                    own[key] = substitutions[value]
-                elif type(key) is str and key in beside and key not in (MARK, signer_key):
-                    own[key] = beside[key]
-            draft.put(place, with_items(place.value, [own] * copies))
+                    own_vote[key] = substitutions[value]
+                elif type(key) is str and key in enclosing and key not in (MARK, signer_key):
+                    own_vote[key] = enclosing[key]
+            draft.put(place, with_items(place.value, [own_vote] * copies))
 
     def _change(self, draft: Draft) -> None:
         """Replace one part, and perhaps also the equal values in other places."""
         choices = self._choices
-        # The content of a wrapper changes with its wrapper.
+        # A list is encoded as {"@list": [...]}. Change it as a whole, and not its inner array.
         places = [place for place in draft.places if place.path[-1] not in COLLECTIONS]
         if not choices.chance(CERTIFIED_PLACE_PERCENT):
             places = [place for place in places if not place.is_certified or parts(place.value)]
@@ -241,7 +244,7 @@ class Forgeries:
         known = self._parts[place.field_id]
         if isinstance(old, dict | list) or shape in ("token", "id"):
             known = known | self._parts[shape]
-        # An empty list shows no votes, but the other lists in the same field may.
+        # To tell whether an empty list is meant for votes, look at other values of its field.
         example = next((value for value in (old, *known.values()) if items_of(value)), None)
         items = items_of(example)
         has_votes = bool(items) and self._layout.signer_key(items[0]) is not None
@@ -276,11 +279,11 @@ class Forgeries:
             return len({*vote_set, self._sender.id}) >= quorum, self._omits_incumbent(vote_set)
 
         vote_set = choices.best_of(vote_sets, choices.pick(VOTE_SET_DRAWS), rank)
-        own = self._signed(choices.pick(list(vote_set.values())))
+        own_vote = self._signed(choices.pick(list(vote_set.values())))
         others = [vote for signer, vote in vote_set.items() if signer != self._sender.id]
-        votes = [own, *choices.sample(others, max(quorum, len(like)) - 1)]
+        votes = [own_vote, *choices.sample(others, max(quorum, len(like)) - 1)]
         if choices.chance(PADDED_PERCENT):
-            votes += [own] * (quorum - len(votes))
+            votes += [own_vote] * (quorum - len(votes))
         return votes
 
     def _signed(self, vote: Any) -> Any:
@@ -290,6 +293,6 @@ class Forgeries:
 
 
 def _rank_place(place: Place) -> int:
-    """Prefer outer parts: a whole certificate or block is valid more often than a new number."""
+    """Rank outer parts first, and numbers last: replacing a whole block more often stays valid."""
     depth = len(place.path)
     return -depth - 2 if type(place.value) is int else -depth

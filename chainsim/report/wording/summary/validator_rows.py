@@ -1,4 +1,9 @@
-"""The rows on why service stopped, and on the validators that cheated, censored or diverged."""
+"""Words the rows of a run's printed summary that concern outages and misbehaving validators.
+
+A ``Row`` is a label and a text, such as "no quorum" and "2 of 4 could vote, 3 needed (v1, v2
+down)". A validator *censors* if it keeps requests out of blocks, and *diverges* if it miscalculates
+one.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +33,14 @@ from scenarios.schema import Scenario
 def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]:
     """Yield the cause of the longest outage, unless that is an ordinary change of the leader."""
     outages, violation = interruptions(summary), summary.first_violation
-    # Validators halt after a violation of safety, so that outages only follow from it.
+    # After a safety violation, validators halt. Such an outage is only a symptom, so skip it.
     if not outages or "safety" in outcome_of(summary).violated:
         return
     outage = max(outages, key=lambda outage: outage.length_us)
     if violation and violation.stall and not outage.is_over and not summary.fork:
-        return  # The failed check of liveness gives the cause, unless a fork takes its place.
+        return  # The failed liveness check already prints the cause.
     origin = outage.origin
-    which = "in the longest stop, " if outages[1:] else ""
+    which = "in the longest stop, " if len(outages) > 1 else ""
     if origin.state == "no-quorum":
         yield Row("no quorum", which + _shortage(summary, origin, scenario))
     elif origin.state == "no-leader":
@@ -56,7 +61,7 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
 def _shortage(summary: RunSummary, period: Period, scenario: Scenario | None) -> str:
     """Compares the validators that could vote in a period without a quorum with those needed."""
     voters = voters_of(summary)
-    if voters.spare_at(period.from_us) >= 0:  # Older releases recorded only the period's cause.
+    if voters.spare_at(period.from_us) >= 0:  # older releases didn't record who could vote
         return period.cause
     validators, unable = voters.set_at(period.from_us), voters.out_at(period.from_us)
     by_reason: dict[str, list[str]] = {}
@@ -72,7 +77,8 @@ def _shortage(summary: RunSummary, period: Period, scenario: Scenario | None) ->
 
 
 def leader_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yield the chain's list of leaders, and each period in which none of them was a validator."""
+    """Yield a row if the scenario restricts who may lead. While the validator set has none of the
+    listed leaders, all may lead, and the row says when that was so."""
     if not summary.leaders:
         return
     listed, sets = names(summary.leaders), voters_of(summary).sets
@@ -101,7 +107,8 @@ def cut_off_by(outage: Outage, name: Callable[[str], str] = str) -> str:
 
 
 class Faulty(NamedTuple):
-    """The most validators that could not be relied on at one time, and the size of their set."""
+    """The largest group of validators that were faulty at once, with the size of the validator set
+    and the number of faulty ones that it tolerates."""
 
     nodes: list[str]
     members: int
@@ -119,7 +126,8 @@ class Faulty(NamedTuple):
 
 
 def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
-    """Counts the validators that cheated, shielded a censor or, if a rule broke, lost votes."""
+    """Finds the validators that attacked or censored. If a check failed, those that may have
+    forgotten their votes count too, for example after the loss of a disk."""
     violated = outcome_of(summary).violated
     began = [fault for fault in summary.effective_faults if fault.began]
     faults = [fault for fault in began if fault.behaviour or (violated and fault.hostile)]
@@ -130,7 +138,7 @@ def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
     # What happens after a violation of safety can't be its cause.
     violation = summary.first_violation if "safety" in violated else None
     until_us = violation.at_us if violation else NEVER_US
-    # Unless a rule broke, attacks that follow one another may each have been tolerated.
+    # If no check failed, count only simultaneous attacks: successive ones may each be tolerable.
     nodes, validators = worst_coalition(
         voters_of(summary), faults, lasting=bool(violated), until_us=until_us
     )
@@ -138,11 +146,11 @@ def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
 
 
 def censorship_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yield what became of the censored requests. The lanes count them for each censor; no row adds
-    them up, because several leaders may have censored the same request."""
+    """Yield a row on what became of the censored requests. It gives no total, because several
+    leaders may have censored the same request."""
     faults = summary.effective_faults
     entries = [entry for fault in faults for entry in fault.censored or ()]
-    # After a fork, each branch has its own answer. Releases up to 0.7.0 recorded none.
+    # Skip forks, whose branches may differ, and runs up to release 0.7.0, which lack this data.
     if summary.fork or not entries or any(entry.accepted is None for entry in entries):
         return
     noun, is_one = noun_of(entry.type for entry in entries), sum(e.count for e in entries) == 1
@@ -160,7 +168,7 @@ def censorship_rows(summary: RunSummary) -> Iterator[Row]:
         text = f"the {noun} reached the ledger after {length}, and was refused"
     elif all(entry.accepted == entry.count for entry in entries):
         text = f"the ledger accepted {'the' if is_one else 'every'} {noun} in the end"
-        if not any(map(gravely_censored, faults)):  # or else a warning has the wait
+        if not any(map(gravely_censored, faults)):  # otherwise a warning states the wait
             text += f", after {length}" if is_one else f", after up to {length}"
     else:
         share = "only some" if any(entry.accepted for entry in entries) else "none"

@@ -1,9 +1,15 @@
-"""Groups the settlements (*rows*) that failed, were late or were delayed, for the summary.
+"""Decides which of a run's failed, late or delayed settlements to blame on the injected faults.
 
-Each group is a ``Setback``. Its *origin* is ``faults``, or ``anyway`` if it also happens without
-them. That is decided only by comparing a row with its *twin*, the same settlement in the run
-without faults. Its *ground* is the reason on the row's own record, such as a refusal or a wait in
-the queue. A ground is known without the second run, and never names a fault.
+Each settlement is a *row* of the run's table. It is *late* if it missed its deadline, and *delayed*
+if it was only slow. For the summary, rows that went wrong in the same way are grouped into a
+``Setback``, such as "12 payments failed for lack of cash". A group has two separate explanations:
+
+- Its *origin* is ``faults``, or ``anyway`` if it also happens without them. This is decided by
+  comparing each row with its *twin*, the same settlement in a second run without faults.
+- Its *ground* is the reason that the row itself records, such as a refusal or a wait in the queue.
+  It needs no second run, and never names a fault.
+
+The *plan* is the scenario's list of actions (*steps*) with their times.
 """
 
 from __future__ import annotations
@@ -79,9 +85,9 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
 
 
 def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
-    """The banks whose payments waited or failed for lack of cash on a day when they had credit."""
-    lines = {(day.party, day.currency, day.date) for day in table.credit if day.line}
-    if not lines:
+    """The banks whose payments waited or failed for lack of cash, despite a credit line."""
+    loans = {(day.party, day.currency, day.date) for day in table.credit if day.line}
+    if not loans:
         return ()
     banks = set[str]()
     for row in table.rows:
@@ -90,14 +96,14 @@ def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
         ground, code = ground_of(row, table)
         if ground == "queued" or code == E_FUNDS:
             payers = (table.owner(row.sides(account)[0]) for account in row.amounts)
-            banks.update(bank for bank in payers if (bank, row.currency, _day(row, table)) in lines)
+            banks.update(bank for bank in payers if (bank, row.currency, _day(row, table)) in loans)
     return tuple(sorted(banks))
 
 
 def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:
     """Split a row that failed, was late or was delayed into what the faults added and the rest.
 
-    The row's *twin* is its record in the run without faults. The first case that applies decides.
+    The first case that applies decides.
 
         case                                                origin
         1. No run without faults was made.                  unknown
@@ -109,53 +115,53 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         7. Both are late, and the row is later.             faults, with the result "later"
         8. Otherwise, both went wrong alike.                anyway
 
-    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal. The faults'
-    portion has the cause that the comparison found. Any other has its row's own, if unsettled.
-    In cases 6 and 8, the twin may have done better while the business as a whole did not. That
-    portion is marked as offset, and has the comparison's cause too.
+    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal.
+
+    In cases 6 and 8, a row may fail only with faults while another takes its place, as when another
+    order in a sale is served instead. That is no net loss, so the portion is marked as *offset*.
     """
     value = row.value(account)
     if row.outcome in BREACHES:
-        whole = Portion(row, account, cast(Result, row.outcome), "anyway", value, row.lateness.us)
+        anyway = Portion(row, account, cast(Result, row.outcome), "anyway", value, row.lateness.us)
     else:
-        whole = Portion(row, account, "delayed", "anyway", value, row.delay_us or 0)
+        anyway = Portion(row, account, "delayed", "anyway", value, row.delay_us or 0)
     if row.settled_us is None:
-        whole = whole._replace(cause=row.cause)
+        anyway = anyway._replace(cause=row.cause)
     if table.baseline_liquidity is None:
-        yield whole._replace(origin="unknown")
+        yield anyway._replace(origin="unknown")
         return
-    twin = row.comparisons.get(account)
+    twin = row.comparisons.get(account)  # ``twin.harm`` is the value that only the faults hit
     if twin is None:
-        yield whole
+        yield anyway
         return
 
     cause = plain_cause(twin.cause)
     if cause and cause.move and row.settled_us is not None:
-        # A change of custodian explains only why the account differs, so use the delay's cause.
+        # ``move`` is an investor's change of custodian. It explains no delay, so skip it.
         cause = plain_cause(cause.delay or None)
-    if twin.cause and twin.prolonged_by:  # both an outage and an absence may have held it up
+    if twin.cause and twin.prolonged_by:  # an absent party explains the delay; keep any outage too
         cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
-    caused = whole._replace(origin="faults", cause=cause)
+    caused = anyway._replace(origin="faults", cause=cause)
     if twin.is_offset(row.outcome):
-        whole = whole._replace(cause=cause, is_offset=True)
+        anyway = anyway._replace(cause=cause, is_offset=True)
     added_us = 0
     if row.settled_us is not None and twin.settled_us is not None:
         added_us = row.settled_us - twin.settled_us
     is_later = added_us > table.tolerance_us
-    if whole.result == "delayed":
-        yield caused._replace(longest_us=added_us) if is_later else whole
+    if anyway.result == "delayed":
+        yield caused._replace(longest_us=added_us) if is_later else anyway
     elif twin.effect == "extra" and twin.harm == 0:
-        yield whole._replace(is_extra=True)  # without the faults it doesn't settle at all
+        yield anyway._replace(is_extra=True)  # without the faults it doesn't settle at all
     elif not twin.shares(row.outcome):
         yield caused
     elif twin.harm and value:
         yield caused._replace(value=twin.harm)
         if value > twin.harm:
-            yield whole._replace(value=value - twin.harm)
+            yield anyway._replace(value=value - twin.harm)
     elif is_later and twin.outcome == "late":
         yield caused._replace(result="later", baseline_us=max(0, row.lateness.us - added_us))
     else:
-        yield whole
+        yield anyway
 
 
 def plain_cause(cause: Cause | None) -> Cause | None:
@@ -214,7 +220,7 @@ def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
 
 def _ground_of_portion(part: Portion, table: SettlementTable) -> tuple[Ground, str]:
     """The ground of a portion, as ``ground_of`` gives it. "Not received" suggests an outage, so it
-    becomes "unknown" for a setback that the run without faults has too."""
+    becomes "unknown" if the row also goes wrong in the run without faults."""
     ground, code = ground_of(part.row, table)
     if part.origin == "anyway" and ground == "not-received":
         return "unknown", ""
@@ -222,8 +228,8 @@ def _ground_of_portion(part: Portion, table: SettlementTable) -> tuple[Ground, s
 
 
 def _has_queued(row: Movement, table: SettlementTable) -> bool:
-    """Whether a payment was in the ledger's queue at its deadline or, if it met that, for most
-    of its delay."""
+    """Whether the ledger's queue held a payment up. A late or failed payment must have entered the
+    queue before its deadline. A delayed one must have spent over half of its delay there."""
     entered_us = row.plan.origin.executed_us if row.plan.origin else None
     if row.kind != "payment" or entered_us is None:
         return False
@@ -239,6 +245,7 @@ def _day(row: Movement, table: SettlementTable) -> date | None:
 def _setback(
     group: Sequence[Portion], table: SettlementTable, day_values: Counter[tuple[int | None, str]]
 ) -> Setback:
+    """Sum up a group of portions. ``day_values`` has the value of all rows by (day, asset)."""
     first = group[0]
     payers = Counter[str]()
     payees = Counter[str]()
@@ -281,6 +288,8 @@ def _setback(
 
 
 def _business(group: Sequence[Portion]) -> tuple[Business, ...]:
+    """The number of deals and their value, by kind and series. All rows of one coupon or auction
+    count as one deal."""
     values = Counter[tuple[Kind, str]]()
     deals = defaultdict[tuple[Kind, str], set[object]](set)
     for number, part in enumerate(group):

@@ -2,6 +2,9 @@
 
 That fault makes a validator miscalculate a block. The run's chain has only the correct blocks, so
 the wrong ones are collected here, for ``finder`` to show as a branch of a fork.
+
+For each wrong block, the trace has a ``Diverged`` record, and then the usual ``Executed`` or
+``Installed`` record. The usual record alone thus means that the validator is correct again.
 """
 
 from __future__ import annotations
@@ -26,11 +29,9 @@ class Divergences:
         self.tips: Final[dict[NodeId, Diverged]] = {}
         """The last block of each validator whose ledger is wrong."""
         self.lines: Final[dict[NodeId, Divergence]] = {}
-        """The first divergence of each validator, without the count of transactions."""
+        """For each validator, when its first divergence began, was noticed and ended."""
         self._announced: NodeId = ""
-        """The validator that has just reported a wrong block. Its next ``Executed`` or
-        ``Installed`` record stands for that block, and doesn't mean that its ledger is correct
-        again."""
+        """The validator whose ``Diverged`` record has just come, and whose usual record follows."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Diverged, self._on_diverged)
@@ -43,15 +44,15 @@ class Divergences:
         self.blocks.setdefault(header.hash, record)
         self.tips[node] = record
         self._announced = node
-        line = self.lines.get(node) or Divergence(
+        summary = self.lines.get(node) or Divergence(
             node=node, at_us=record.at_us, height=record.since, account=record.account
         )
-        self.lines[node] = replace(line, replaced_us=None)
+        self.lines[node] = replace(summary, replaced_us=None)
 
     def _on_halt(self, record: Reached) -> None:
-        line = self.lines.get(record.node)
-        if line and line.noticed_us is None and cause_of(record.cause) is Cause.DIVERGED:
-            self.lines[record.node] = replace(line, noticed_us=record.at_us)
+        summary = self.lines.get(record.node)
+        if summary and summary.noticed_us is None and cause_of(record.cause) is Cause.DIVERGED:
+            self.lines[record.node] = replace(summary, noticed_us=record.at_us)
 
     def _on_block(self, record: Executed | Installed) -> None:
         tip = self.tips.get(record.node)

@@ -1,8 +1,12 @@
 """Finds the *blockages* of a run: periods in which faults rule out any service.
 
-A blockage follows from the state of validators and links alone, such as the lack of a quorum, so it
-is an outage even if no request waits. A *flapping* link goes down and up periodically. An
-*untraced* validator is a real node whose trace is missing, so that its state is unknown.
+The service history of a run uses them to explain its outages. A blockage follows from the state of
+validators and links alone, such as the lack of a quorum, so it is an outage even if no request
+waits.
+
+A *flapping* link goes down and up periodically. An *untraced* validator is a real node whose trace
+is missing, so that its state is unknown. With *gossip*, validators relay each other's messages
+around cut links. Clients may send through *entry nodes* rather than to all validators.
 """
 
 from __future__ import annotations
@@ -29,17 +33,18 @@ the links count as lossy, and an outage shows only if requests wait."""
 
 
 class _Conditions(NamedTuple):
-    """The state of the links and validators that begins at ``since_us``. It shows which faults
-    cause a blockage in that period."""
+    """The state of links and validators from ``since_us`` on, kept to find the faults to blame."""
 
     since_us: int
     links: Hindered
     running: frozenset[NodeId]
     """The members that can vote."""
     obstacles: frozenset[Loss]
+    """The (message type, link) pairs whose loss cuts off all clients; empty if some are served."""
 
     def causes(self, reason: Reason) -> Iterator[int]:
-        """The indexes of the faults that stop messages whose loss is the ``reason``."""
+        """Yield the index of each fault that drops the messages whose lack ``reason`` describes."""
+        # In ``losses``, empty ``types`` mean that the fault drops messages of every type.
         for index, types, links in self.links.losses:
             if reason.kind == "clients-cut-off":
                 needed = {link for name, link in self.obstacles if not types or name in types}
@@ -47,7 +52,7 @@ class _Conditions(NamedTuple):
                     yield index
             elif reason.kind == "leaders-out":
                 leaders = self.running.intersection(reason.nodes)
-                if not types and any(one in leaders and to in self.running for one, to in links):
+                if not types and any(src in leaders and to in self.running for src, to in links):
                     yield index
             elif (not types or reason.subject in types) and any(
                 map(self.running.issuperset, links)
@@ -56,40 +61,42 @@ class _Conditions(NamedTuple):
 
 
 class Blockages:
-    """The periods in which no quorum of validators could exchange votes, or a message type that
-    every block needs, or in which no validator could lead, or all users were cut off."""
+    """Collects the periods in which there was no quorum, no possible leader, no way to deliver a
+    message type that every block needs, or no client that could reach the validators."""
 
     def __init__(self, context: CheckContext) -> None:
         self._gossip: Final = context.conduct.relays
         self._protocol: Final = context.protocol
         self._committee = context.committee
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(self._committee.ids, Inability.DOWN)
+        """The members that couldn't vote even if all links worked, each with the reason."""
         self._links = Hindered(0, "", (), (), 0, 0)
         self._relays: Collection[NodeId] = ()
-        self._blocks_all = False
+        self._clients_cut_off = False
         self._entry_states: Mapping[NodeId, str] = {}
         self._since_us = 0
         self._conditions: Final[list[_Conditions]] = []
         self._periods: Final[list[Period]] = []
-        self._reasons: dict[tuple[bool, ...], tuple[State, Reason] | None] = {}
-        """Caches the blockage, if there is one, by which flapping links are down."""
+        self._blockage_cache: dict[tuple[bool, ...], tuple[State, Reason] | None] = {}
+        """The cache of ``_blockage_while``, which is valid until the next change."""
         self._untraced: Final[list[tuple[int, tuple[NodeId, ...]]]] = []
-        """From each change on, the untraced validators on which the quorum depends."""
+        """(time of a change, the untraced validators on which the quorum then depends)."""
         self.working: frozenset[NodeId] = frozenset()
-        """``Voting.working`` as of the last change."""
+        """The members that take part while all flapping links are up; empty without a quorum."""
 
     def change(
         self, at_us: int, now: Voting, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
     ) -> None:
-        """Record which validators can vote from now on, and what cuts off all users."""
+        """Record a new state of validators and links. If all clients are cut off, ``obstacles`` has
+        the losses to blame, and ``entry`` describes the state of their entry nodes."""
         append_uncovered(self._periods, self._pending(at_us))
         self._committee, self.out, self.working = now.committee, now.out, now.working
-        self._links, self._blocks_all = now.links, bool(obstacles)
+        self._links, self._clients_cut_off = now.links, bool(obstacles)
         self._entry_states = entry
         self._relays = now.relays
         running = frozenset(now.committee.ids).difference(now.out)
         self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
-        self._since_us, self._reasons = at_us, {}
+        self._since_us, self._blockage_cache = at_us, {}
         is_certain = len(now.working - now.untraced) >= now.committee.quorum
         self._untraced.append((at_us, () if is_certain else (*sorted(now.working & now.untraced),)))
 
@@ -98,7 +105,7 @@ class Blockages:
         return append_uncovered([*self._periods], self._pending(until_us))
 
     def causes(self, period: Period) -> tuple[int, ...]:
-        """The indexes of the faults on links that cause a period, if it is a blockage."""
+        """The indexes of the link faults that cause a period; none if it has another reason."""
         of_links = ("links-cut", "leaders-out", "messages-lost", "clients-cut-off")
         if period.reason.kind not in of_links:
             return ()
@@ -110,7 +117,7 @@ class Blockages:
         )
 
     def lack_of_leaders(self) -> Reason:
-        """The state of each validator that may lead, at a time at which none of them takes part."""
+        """Build the reason "leaders-out", which says why each possible leader can't take part."""
         leaders = self._committee.leaders
         states = tuple(self.out.get(node, Inability.CUT_OFF).words for node in leaders)
         return Reason("leaders-out", leaders, states=states)
@@ -135,25 +142,28 @@ class Blockages:
         flaps = sum(
             2 * (until_us - self._since_us) // (flap.down_us + flap.up_us) for flap in flapping
         )
-        is_steady = not self.working or not self._reason((True,) * len(flapping))
+        # Ignore flapping if the network is blocked with the links up, or works with them down.
+        is_steady = not self.working or not self._blockage_while((True,) * len(flapping))
         if is_steady or flaps > MAX_FLAPS:
             flapping = ()
         while at_us < until_us:
             next_us = min((until_us, *(flap.next_change_us(at_us) for flap in flapping)))
-            if blockage := self._reason(tuple(flap.is_down(at_us) for flap in flapping)):
+            if blockage := self._blockage_while(tuple(flap.is_down(at_us) for flap in flapping)):
                 yield Period(blockage[0], at_us, next_us, reason=blockage[1])
             at_us = next_us
 
-    def _reason(self, down: tuple[bool, ...]) -> tuple[State, Reason] | None:
-        if down not in self._reasons:
+    def _blockage_while(self, down: tuple[bool, ...]) -> tuple[State, Reason] | None:
+        """The blockage, if any, while each flapping link is down or up as ``down`` says."""
+        if down not in self._blockage_cache:
             flapped = (
                 flap.links for flap, off in zip(self._links.flapping, down, strict=False) if off
             )
-            self._reasons[down] = self._explain(self._links.dead().union(*flapped))
-        return self._reasons[down]
+            self._blockage_cache[down] = self._explain(self._links.dead().union(*flapped))
+        return self._blockage_cache[down]
 
     def _cut_off(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
-        """The running members that ``cut`` parts from the rest; none if it singles out no side."""
+        """The running members that the ``cut`` links separate from the others. Empty if the links
+        don't single out one side as cut off."""
         committee = self._committee
         alive = [node for node in committee.ids if node not in self.out]
         rule = committee.quorum, committee.fault_model
@@ -168,8 +178,7 @@ class Blockages:
         return bool(taking_part(alive, cut, *rule, gossip=self._gossip))
 
     def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
-        """The service state and its reason while the links ``cut`` are down; None if no
-        blockage."""
+        """The service state and its reason while the links ``cut`` are down; None if unblocked."""
         cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
             if self._has_quorum(cut):
@@ -182,7 +191,8 @@ class Blockages:
         for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
             dropped = (links for types, links in self._links.dropped if not types or name in types)
             lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)
-            # Some leader must send its proposal to a quorum, and some member must collect votes.
+            # Phase 0 is the proposal: some leader must reach a quorum. In later phases, some member
+            # must hear from a quorum. Reversing the links in phase 0 lets one count serve for both.
             lost = lost if phase else frozenset((to, sender) for sender, to in lost)
             hubs = members
             if not phase and self._committee.listed_leaders:
@@ -190,7 +200,7 @@ class Blockages:
             heard = (sum((sender, to) not in lost for sender in members) for to in hubs)
             if max(heard) < self._committee.quorum:
                 return "stalled", Reason("messages-lost", subject=name)
-        if not self._blocks_all:
+        if not self._clients_cut_off:
             return None
         nodes = self._entry_states
         return "stalled", Reason("clients-cut-off", tuple(nodes), states=tuple(nodes.values()))

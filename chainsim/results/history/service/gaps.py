@@ -1,16 +1,19 @@
-"""Finds the outages that only waiting shows, such as a change of leader or a stall.
+"""Finds the outages of a run that show only because requests wait: leader changes and stalls.
 
-A *gap* is a time in which work waits and no request becomes final. Work waits while the validators
-are replacing their leader, or while a *witness* has an open request: a client with no trouble of
-its own (see ``absences``). Validators can also reveal a gap afterwards, by giving up on a leader,
-by a long election, or by executing a block that was prepared long ago.
+Some outages follow from the faults alone, such as a lost quorum; those are *blockages*. The others
+must be inferred from the trace. For example, the leader crashes at 10 s, a request arrives at 12 s,
+and a new leader serves it at 15 s. The *gap* is the time from 12 to 15 s, in which work waited and
+nothing became final. The outage is the part of the gap after the next block was due.
 
-A failed leader or a *blockage* (faults that rule out any service) does not always cause the gap
-around it, since a block may be under way already. It certainly does if it still blocks a request
-after the next block was due. Otherwise the gap must be longer than the slowest link could explain.
+Work waits while the validators replace their leader, or while a *witness* has an open request. A
+witness is a client that no fault of its own hinders, so that the network is to blame for its wait.
+The start of a gap may be moved back later, when a view change or a slow block reveals the wait.
 
-*Working* members are the validators that can vote. The checks can't read the messages of an
-*opaque* protocol, such as Raft.
+A gap counts as an outage if a failed leader or a blockage still held a request up after the next
+block was due. Otherwise it counts only if it is longer than network delays can explain.
+
+*Working* members are the validators that can vote. The messages of an *opaque* protocol, such as
+Raft, can't be inspected.
 """
 
 from __future__ import annotations
@@ -72,9 +75,8 @@ class Gaps:
         """The time of each result, and of each block with requests. The initial -1 stands for the
         time before the run."""
         self._after_result_us = 0
-        """The earliest start of the next outage. The instant of a result belongs to no outage;
-        otherwise the outages before and after it would merge into one in which a client was
-        served."""
+        """The earliest start of the next outage: just after the last result, so that two outages
+        with a result between them don't merge."""
         self._waits: Final[list[tuple[int, int]]] = []
         """The sorted intervals in which a witness waited, apart from the current one."""
         self._waits_since_us = NEVER_US
@@ -90,12 +92,12 @@ class Gaps:
         self._led_us = NEVER_US
         """When the leader was elected, if that was in the current gap and it still works."""
         self._regrouped_us = 0
-        """When the working members last changed; terms before that may be those of outsiders."""
+        """When the set of working members last changed. No election is dated earlier than this."""
         self._rejoined_us = 0
-        """When validators last rejoined a quorum that had a working leader. Their time-outs ran
-        while they were outside it, and so show no gap."""
+        """When validators last rejoined a working quorum. Their timers ran while they were cut off,
+        so their time-outs are no evidence of a gap before then."""
         self._returned_in_one_round = False
-        """Whether a quorum shared a round when it was last restored."""
+        """Whether a quorum of validators was in the same round when the quorum last came back."""
 
     def outages(self, now_us: int) -> list[Period]:
         """The sorted outages up to ``now_us``."""
@@ -131,6 +133,7 @@ class Gaps:
     def on_block(self, at_us: int, block: Block | None, agreement: Agreement) -> None:
         """If a block was proposed on time, update when the next one is due. If it was also decided
         in its first round, stop blaming a leader for the current gap."""
+        # A block that was prepared long ago reveals a gap, even if no witness was waiting.
         if self._since_us > at_us and (agreement.prepared_us or at_us) < at_us - self._needed_us:
             self._begin(max(agreement.prepared_us or 0, self.served_us[-1]))
         self._parent_us = parent_us = agreement.proposed_us
@@ -144,6 +147,7 @@ class Gaps:
         self.update(at_us)
 
     def on_election(self, record: Reached) -> None:
+        """Count an election as a leader change in the gap, unless it was a planned handover."""
         at_us, lead = record.at_us, self._history.leads[-1]
         if (lead.at_us, lead.node) != (at_us, record.node):
             return
@@ -164,10 +168,10 @@ class Gaps:
         self.update(at_us)
 
     def on_view_left(self, record: Reached) -> None:
-        """Dates the gap back when a validator leaves a view.
+        """Move the gap's start back when a validator gives up on its leader.
 
-        Validators give up on a leader after a request has waited for a time-out, which is longer if
-        they were stalled before. That request's client may have left since.
+        That proves that some request has waited for a whole time-out, even if its client has gone
+        since. After an earlier stall, the time-out may have been longer than the configured one.
         """
         at_us = record.at_us
         censors = self._absences.censors
@@ -204,6 +208,7 @@ class Gaps:
             self._end_term(at_us)
 
     def _follow_witnesses(self, at_us: int, witnessed_us: int) -> None:
+        """Update ``_waits``. ``witnessed_us`` is the next time at which a witness waits."""
         if witnessed_us > at_us > self._waits_since_us:
             self._waits.append((self._waits_since_us, at_us))
         is_waiting = witnessed_us == at_us
@@ -244,7 +249,7 @@ class Gaps:
         if self._since_us == NEVER_US or not working or not leader:
             return False
         if working.isdisjoint(self._voting.committee.leaders):
-            # A leader that is heard but hears too little causes no blockage; only waiting shows it.
+            # No possible leader works. If one can send but not receive, no blockage records this.
             reason = self._blockages.lack_of_leaders()
         elif leader not in working:
             state = self._blockages.out.get(leader, Inability.CUT_OFF).words
@@ -257,17 +262,20 @@ class Gaps:
         return True
 
     def _note_blocked(self, at_us: int) -> None:
+        """Update ``_blocked_us`` if a witness is waiting now."""
         is_abandoned = self._replaced is not None and self._replaced.kind == "leader-abandoned"
         if is_abandoned and self._absences.censors.explain_view_change():
-            return  # the next leader may be ready, so only a long wait shows an outage
+            return  # only a censor is being replaced, so the next leader may serve at once
         if self._absences.witnessed_us(at_us) == at_us:
             self._blocked_us = at_us
 
     # The outages in a gap
 
     def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
-        """Splits the current gap at its first blockage, and where a new leader stalls."""
+        """The outages in the current gap. It is split where its first blockage begins, or where a
+        newly elected leader stalls."""
         since_us, due_us = self._since_us, max(self._due_us, self._after_result_us)
+        # Allow for normal delays, unless a request is known to have been blocked after ``due_us``.
         explained_us = 0 if blocked_us > due_us else self._needed_us - self._interval_us
         if until_us - due_us <= explained_us:
             return []
@@ -282,7 +290,10 @@ class Gaps:
         return self._stall(since_us, due_us, until_us, self._replaced)
 
     def _recovery(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
-        """The outage from the start of a blockage until service resumes."""
+        """The outage from the start of a blockage until service resumes, with the reason why the
+        protocol needed time to recover."""
+        # ``joins_early``: f+1 validators pull the others into their round. ``resends``: lost
+        # messages are sent again. Without these, validators must wait for their round timers.
         conduct = self._context.conduct
         kind: Kind = "unexplained" if self._context.protocol.opaque else "recovering"
         if blockage.reason.kind == "clients-cut-off":
@@ -298,7 +309,7 @@ class Gaps:
         return [Period("stalled", from_us, until_us, reason=Reason(kind))]
 
     def _stall_after(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
-        """The stall of an opaque protocol that has got back its quorum, and any leader it had."""
+        """Any stall of an opaque protocol after a blockage has ended and a leader works."""
         since_us, leader = max(from_us, blockage.until_us), self._history.elected
         if self._led_us != NEVER_US:
             since_us = max(since_us, self._led_us)
@@ -310,7 +321,8 @@ class Gaps:
     def _stall(
         self, since_us: int, due_us: int, until_us: int, replaced: Reason | None = None
     ) -> list[Period]:
-        """The outage in a wait without a blockage; none if normal delays explain the wait."""
+        """The outage in a wait, as a list of one period; empty if normal delays explain the wait.
+        ``replaced`` is the reason for a leader change in the wait, if there was one."""
         cluster, bounds, late_us = self._cluster, self._cluster.bounds, self._saturation.late_us
         length_us = until_us - since_us
         if until_us <= due_us:
@@ -320,10 +332,11 @@ class Gaps:
             reason = explained(reason, cluster, self._history, since_us, until_us)
             state: State = "no-leader" if reason.kind == "leaders-out" else "changing-leader"
             return [Period(state, due_us, until_us, reason=reason)]
-        # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
+        # Compute the longest normal wait. Count only queues from early in the wait, because a
+        # deadlock fills them with retransmissions, and would otherwise excuse itself.
         working = self._blockages.working
         conditions = bounds.conditions(working, since_us, since_us + late_us, shared=True)
-        # Ordered links report lost messages as delays, which excuse only a few retransmissions.
+        # On ordered links, a lost message appears as a queueing delay, so cap that at ``late_us``.
         excess_us = max(0, bounds.queue_us("", "link", since_us, since_us + late_us) - late_us)
         conditions = conditions._replace(step_us=conditions.step_us - excess_us)
         allowed_us = max(late_us, bounds.needed_timeout_us(conditions)) + self._timeout_us

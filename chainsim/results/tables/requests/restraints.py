@@ -1,12 +1,14 @@
 """Says whether an authority's order, such as a freeze, would have stopped a settlement.
 
-A fault can delay an order, so that a settlement *escapes* it. Each type of order declares whose
-business it stops (``RESTRAINT``), and this module applies that declaration to a row of the table of
-settlements. The ledger's state can't give the answer, since the row settled before the order took
-effect. (``blocking`` explains the rows that an order did stop.)
+A fault can delay a freeze, so that a payment which it should have stopped settles first. The
+payment then *escapes*. The ledger's state can't show this, since the freeze was not yet in force.
+So each type of order declares whose business it stops (``RESTRAINT``), and this module applies that
+to a
+*row* of the run's table of settlements. A row has *legs*, each moving one asset between two
+accounts.
 
-In doubt, a row counts as stopped. The run then asks for a comparison with a run without faults,
-which measures what escaped.
+This is only a first filter, so a doubtful row counts as stopped. A comparison with a run without
+faults then measures what really escaped.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from nodes.ledger.values.records import LIMITS
 from scenarios.plan.refusal_causes import UNFUNDED
 
 _BETWEEN_PARTIES: Final = ("transfer", "payment", "trade", "allotment")
-"""The kinds of row in which both sides must be allowed to do business, unlike a coupon's holder."""
+"""The kinds of row that an order against the receiver also stops. A coupon, say, is still paid."""
 _HALTED: Final = (*_BETWEEN_PARTIES, "mint", "buy-back")
 """The kinds of row that a halt of their series stops."""
 
@@ -31,13 +33,14 @@ def stopped_party(order: RequestRow, body: tx.Body, row: Movement, table: Settle
     """The party whose business in a settled row the order would have stopped; else empty."""
     assert order.plan is not None
     if isinstance(body, tx.SeriesRestrict):
-        return _bound_buyer(body, order.plan.party, row, table)
+        return _limited_buyer(body, order.plan.party, row, table)
     if isinstance(body, tx.SeriesHalt):
         return _halted_party(body, row, table)
     for account in row.amounts:
         legs = list(row.legs(account))
         if row.kind not in _BETWEEN_PARTIES:
-            # A redemption takes even frozen securities, and tax is withheld from any holder.
+            # Test only the row's main payment. Its side legs, such as withheld tax or the return of
+            # redeemed securities, take place even under a freeze.
             legs = [Leg(*row.sides(account), row.asset, row.value(account) or 0)]
         for leg in legs:
             if _stops(order, body, row, leg, table):
@@ -66,15 +69,15 @@ def _stops(
             firms = [account.custodian or account.owner for account in accounts if account]
             return is_business and target in firms and not _settles_anyway(order, row, table)
         case "holding", tx.ForcedTransfer(source=source, amount=seized):
-            # A seizure that still found its amount has lost nothing to the row.
+            # A seizure is harmed only if the account no longer held enough to seize.
             left = table.closing.get((source, seized.asset, "free"), 0)
             is_short = order.code in UNFUNDED or (not order.succeeded and left < seized.amount)
             return is_short and (leg.source, leg.asset) == (source, seized.asset)
-        case "claim", tx.ClaimRevoke():
+        case "claim", tx.ClaimRevoke():  # a *claim* is a credential that a party needs to trade
             needed = claims_needed(giver, taker, leg, table.rules.get(leg.asset))
             return is_business and (body.subject, body.topic, body.scope) in needed
         case "key", tx.KeyRecover():
-            # The party's client keeps the key that it has from the start.
+            # Simulated parties always sign with their first key, so replacing that key stops them.
             is_replaced = table.first_keys.get(target, body.public_key) != body.public_key
             return is_replaced and request is not None and request.party == target
         case "minting", tx.MinterRevoke():
@@ -84,7 +87,7 @@ def _stops(
 
 
 def _settles_anyway(order: RequestRow, row: Movement, table: SettlementTable) -> bool:
-    """Whether a policy lets a deal settle that was made before its exchange lost the licence."""
+    """Whether a deal was agreed before its exchange's suspension, and may still settle."""
     origin = row.plan.origin
     is_earlier = origin is not None and origin.due_us <= order.due_us
     return table.suspended_deals_settle and row.kind in ("trade", "allotment") and is_earlier
@@ -102,19 +105,19 @@ def _halted_party(order: tx.SeriesHalt, row: Movement, table: SettlementTable) -
     return ""
 
 
-def _bound_buyer(
+def _limited_buyer(
     order: tx.SeriesRestrict, issuer: str, row: Movement, table: SettlementTable
 ) -> str:
-    """A party that got the series in a row, and that a limit of the order binds; else empty."""
-    bound = {LIMITS[field].binds for field, value in order.changes.items() if value is not None}
+    """The buyer in a row, if a limit on holders that the order sets applies to it; else empty."""
+    limited = {LIMITS[field].binds for field, value in order.changes.items() if value is not None}
     for account in row.amounts:
         leg = row.delivery(account)
         buyer = table.parties.get(table.owner(leg.target)) if leg else None
         if not (leg and buyer) or leg.asset != order.series or table.owner(leg.source) == buyer.id:
             continue
         is_abroad = issuer in table.parties and buyer.country != table.parties[issuer].country
-        if "buyer-abroad" in bound and is_abroad:
+        if "buyer-abroad" in limited and is_abroad:
             return buyer.id
-        if "investor" in bound and buyer.role == "investor":
+        if "investor" in limited and buyer.role == "investor":
             return buyer.id
     return ""

@@ -4,6 +4,9 @@ A run's time is divided into *periods*, in each of which the network has one sta
 or without a quorum. An *outage* is an unbroken series of periods without service. An *absence* is a
 time in which only one client had no service, for example because its *entry nodes*, through which
 it sends, had failed. Uptime and the summary's sentences on outages come from these values.
+
+Validators double their time-out after each failed leader change. So an outage can outlast its fault
+while they wait for a *doubled time-out*; such a period has ``reason.timeout_us``.
 """
 
 from __future__ import annotations
@@ -63,7 +66,7 @@ DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
 """The reasons for a stall that alone rule out service, like the loss of the quorum."""
 UP_STATES: Final[tuple[State, ...]] = ("serving", "saturated")
 LONG_OUTAGE_US: Final = 10_000_000
-"""Downtime of this length is a concern, in one outage or in several."""
+"""The summary warns of downtime that reaches this length, in one outage or in several."""
 MAX_CAUSES: Final = 3
 """The number of causes that the explanation of an outage names."""
 BRIEF_US: Final = 1_000_000
@@ -147,8 +150,8 @@ class Outage(msgspec.Struct, frozen=True):
         return max(waits, key=lambda period: period.length_us, default=None)
 
     def is_start_up(self, faults: Iterable[FaultLine]) -> bool:
-        """Whether this is a brief first election that none of the run's faults can have
-        prolonged."""
+        """Whether this outage is just the normal election of the first leader. That is not so if it
+        was long, or if it ran into trouble after a fault had begun."""
         reasons = [period.reason for period in self.periods]
         is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
         effective = (fault.as_carried_out() for fault in faults if not fault.no_effect)
@@ -160,7 +163,8 @@ class Outage(msgspec.Struct, frozen=True):
         )
 
     def cause_between(self, from_us: int, until_us: int) -> Period:
-        """The whole outage as one period, with the causes of the part that a wait overlaps."""
+        """The whole outage as one period, with the cause that held up a request which waited from
+        ``from_us`` to ``until_us``: the outage's origin, a doubled time-out, or both."""
         period, doubled = self.origin, self.doubled
         if doubled and doubled.from_us <= from_us < doubled.until_us:
             period = doubled
@@ -170,10 +174,10 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def restored_by(self) -> Trigger | None:
-        """The event after which nothing ruled out service any more; None if that is unknown."""
+        """The event, such as a restart, that ended the last obstacle to service, if known."""
         for period in reversed(self.periods):
             reason = period.reason
-            # A fault may keep the day from being opened in a way that is no absence, as censors do.
+            # A fault that kept the business day from opening, such as a censor, counts too.
             is_unopened = reason.kind == "day-not-opened" and reason.faults
             if reason.ended_by or period.rules_out_service or is_unopened:
                 return reason.ended_by
@@ -181,8 +185,8 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """Describe the outage's worst state and its causes in order. The time spent in that state
-        is included if it is at most 90 % of the outage."""
+        """Describe the outage's worst state and its causes in order. If that state lasted at most
+        90 % of the outage, begin with its duration, as in "5 min of it no quorum: …"."""
         state = self.origin.state
         times_us = Counter[str]()
         causal = [period for period in self.periods if not period.reason.timeout_us] or self.periods
@@ -320,7 +324,8 @@ class Service(msgspec.Struct, frozen=True):
 
     @property
     def of_network(self) -> Service:
-        """The service as if every day had been opened in time, which is up to one party."""
+        """The service without the outages in which the business day wasn't opened, since one party
+        is to blame for those and not the network."""
         periods = (
             Period("serving", period.from_us, period.until_us)
             if period.reason.kind == "day-not-opened"
@@ -341,8 +346,8 @@ class Service(msgspec.Struct, frozen=True):
     def window_us(self, *states: State) -> int:
         """The total time against which the share of ``states`` is computed.
 
-        If ``--fault`` lengthened the run, the added time counts only where it lowers that share.
-        Otherwise a harmless late fault would raise the uptime.
+        A fault given with ``--fault`` may lengthen the run. Time in ``states`` after the original
+        end is then left out, because a harmless late fault would otherwise raise the uptime.
         """
         return self.counted_us(0, self.length_us) - self._added_us(*states)
 

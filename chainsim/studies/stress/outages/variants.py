@@ -3,7 +3,8 @@
 ``run --vary`` and ``stress`` both use this. A combination is a ``Point``: a tuple of overrides such
 as ``("faults[0].node=v1", "faults[0].at=10:00")``. A *range*, such as ``every:party``, is one value
 that stands for many, and makes the variation a stress test. The *market* of a combination is its
-scenario without faults. A *figure* is a measured result, such as the value that failed.
+scenario without faults. A *figure* is a measured result, such as the value that failed. An outage
+takes down one *target*, such as a bank, at a *start* time.
 """
 
 from __future__ import annotations
@@ -47,7 +48,8 @@ TRANSACTION_US: Final = 600
 _NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
 """Matches the settings of faults and expectations, which don't change the run without faults."""
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
-"""The overrides under which ranges are read, since the fault may still lack a target or start."""
+"""The overrides for loading a scenario only to expand its ranges. Its faults must be left out,
+since they are incomplete until the ranges supply their target and start."""
 _LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
 NEEDS_FAULT: Final = (
     "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
@@ -78,8 +80,8 @@ class Variants:
 
         :param reloads: if False, a variant that only moves an outage is copied from a loaded one.
 
-        :param on_size: called once the points and the first scenario are known, since loading the
-            rest may take minutes.
+        :param on_size: called as soon as the number of points is known, since loading all their
+            scenarios may take minutes.
 
         :param progress: called with the numbers of loaded and of all scenarios.
         """
@@ -122,7 +124,8 @@ class Variants:
         return point
 
     def _build(self, point: Point) -> None:
-        """Store a point's scenario, moving the outage of a loaded one if that is allowed."""
+        """Build and store a point's scenario. Loading is slow, so unless ``reloads`` is set, copy a
+        loaded scenario of the same market and only move its outage."""
         settings = market_settings(point)
         sites = self._sites(point)
         key = _loading_key(point), sites
@@ -134,7 +137,7 @@ class Variants:
         self._loaded.setdefault(key, self.scenarios[point])
 
     def _sites(self, point: Point) -> Point:
-        """The override that also takes down the standby sites of a point's target, if it needs one.
+        """The extra override, if any, that takes the target's standby sites down with it.
 
         It is not part of the point, since all points must override the same settings.
         """
@@ -157,8 +160,9 @@ class Variants:
 
     @property
     def untried(self) -> dict[Gap, datetime]:
-        """The costly starts, such as one that ends at the close, that the varied outages miss."""
-        if self.is_grid:  # the grid of ``chainsim stress`` includes these starts
+        """Suggests costly start times that the user's ranges leave out, such as that of an outage
+        which ends just as the market closes. There is one for each kind of omission (``Gap``)."""
+        if self.is_grid:  # ``chainsim stress`` chooses its own starts, which include these
             return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
@@ -200,7 +204,7 @@ class Variants:
         ``fixed`` are the overrides of all runs. ``complete`` turns a combination into overrides."""
         overrides = (*fixed, *complete(row.point), *self._sites(row.point), *self._implied)
         settings = map(as_option, overrides)
-        words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
+        words = " ".join((start, *settings, *([f"--seed {row.seed}"] if seeded else [])))
         return words + flag(self.scenarios[row.point].consensus.protocol)
 
 

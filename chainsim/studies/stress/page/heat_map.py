@@ -1,9 +1,10 @@
-"""Draws the runs of a stress test as a heat map: a row for each target, a column for each start.
+"""Draws the runs of a stress test as a heat map.
 
-A *target* is what an outage takes down, such as a bank or a city. The colour shows a measured
-*figure*, such as the value that failed (not to be confused with matplotlib's ``Figure``). A
-*screened* run is a quick estimate, unlike a full simulation. ``literal`` keeps matplotlib from
-reading a text as a formula.
+Each run simulates one outage. The map has a row for each *target* that is taken down, such as a
+bank or a city, and a column for each start time. The colour shows a metric, such as the value of
+the failed payments. ``Ranking`` holds all runs, and ``Ranking.figure`` names the metric that ranks
+them. A *screened* run is a quick estimate, unlike a full simulation. ``literal`` keeps matplotlib
+from reading a text as a formula.
 """
 
 from __future__ import annotations
@@ -49,9 +50,10 @@ def draw(ranking: Ranking, target: Path) -> None:
 
 
 def maps_of(ranking: Ranking, asset: str) -> list[HeatMap]:
-    """The maps for one asset: normally one, of the figure that ranks the runs.
+    """The maps for one asset: normally one, of the metric that ranks the runs.
 
-    A ranking by "failed or late" value gets a map for each of these two harms that occurs.
+    If that metric is "failed or late" value, the failed and the late value get a map each, unless
+    they are zero in all runs.
     """
     parts = HARM if ranking.figure == BY_MONEY else ()
     names = [name for name in parts if any(row.money.amount(asset, name) for row in ranking.rows)]
@@ -71,22 +73,22 @@ def figure_of(maps: Sequence[HeatMap]) -> Figure:
 
 
 class HeatMap:
-    """One measured figure of all runs. Zero is grey; a missing run or an unknown value is white."""
+    """The map of the metric ``name``. Zero is grey; a missing run or an unknown value is white."""
 
     def __init__(self, ranking: Ranking, asset: str, name: str) -> None:
         self._ranking: Final = ranking
         self._asset: Final = asset
         self._name: Final = name
         self._axes: Final = Axes(ranking, asset)
-        self._is_inverse: Final = METRICS[name].lower_is_worse
+        self._lower_is_worse: Final = METRICS[name].lower_is_worse
         # Each entry is (target, {start: run}).
         targets = list(self._axes.targets.items())
-        if ranking.is_money and targets[FEW_TARGETS:]:
+        if ranking.is_money and len(targets) > FEW_TARGETS:
             targets.sort(key=lambda entry: -max(self._value(row) or 0 for row in entry[1].values()))
             harmed = [entry for entry in targets if not all(map(self._is_zero, entry[1].values()))]
             targets = harmed or targets
         self.targets: Final = dict(targets[:MAX_TARGETS])
-        self.title: Final = _title(name) + f", in {asset}" * bool(ranking.assets[1:])
+        self.title: Final = _title(name) + (f", in {asset}" if len(ranking.assets) > 1 else "")
 
     def draw(self, panel: Any) -> None:
         """Draw the map, its labels and its legend on ``panel``, a matplotlib ``Axes``."""
@@ -94,7 +96,7 @@ class HeatMap:
         cells = [[runs.get(start) for start in starts] for runs in self.targets.values()]
         legend = [*self._colour(panel, cells), *self._mark(panel, cells)]
         if len(self.targets) < (count := len(self._axes.targets)):
-            rest = ", the others are zero" * (len(self.targets) < MAX_TARGETS)
+            rest = ", the others are zero" if len(self.targets) < MAX_TARGETS else ""
             legend.append(f"the worst {len(self.targets)} of {count} targets{rest}")
         panel.invert_yaxis()
         centres = [line + 0.5 for line in range(len(cells))]
@@ -106,8 +108,7 @@ class HeatMap:
         title = literal(self.title)
         if others := self._ranking.fixed_faults:
             title += f",\ntogether with the scenario's {plural(others, 'other fault')}"
-        # The legend goes between the title and the map, so the title moves up for each of its
-        # lines.
+        # The legend goes between the title and the map, so each of its lines moves the title up.
         lines = wrap("; ".join(legend), 115)
         panel.set_title(title, loc="left", fontsize=11, pad=8 + 11 * len(lines))
         above = {"xycoords": "axes fraction", "textcoords": "offset points", "va": "bottom"}
@@ -123,41 +124,40 @@ class HeatMap:
 
     def _colour(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
         """Fill the cells and draw the colour bar; return the phrases of the legend."""
-        is_inverse = self._is_inverse
+        lower_is_worse = self._lower_is_worse
         values = [[self._value(row) if row else None for row in line] for line in cells]
         borders = {"edgecolors": "white", "linewidth": 1 if len(cells[0]) <= 100 else 0}
-        # The first layer paints the zeros light grey (1 on a scale to 8); NaN leaves a cell
-        # unpainted.
+        # The first layer paints the zeros light grey (1 on a scale to 8), and skips NaN cells.
         zeros = [[1 if value == 0 else nan for value in line] for line in values]
         panel.pcolormesh(zeros, cmap=colormaps["Greys"], vmin=0, vmax=8, **borders)
-        legend = ["grey: zero"] * (not is_inverse)
+        legend = [] if lower_is_worse else ["grey: zero"]
         # The second layer paints the other values. Where lower is worse, it paints the zeros too.
         known = {
             value
             for line in values
             for value in line
-            if value is not None and (value or is_inverse)
+            if value is not None and (value or lower_is_worse)
         }
         if not known:
             return legend
         low, high = float(min(known)), float(max(known))
-        is_wide = not is_inverse and high > WIDE_RANGE * low
+        is_wide = not lower_is_worse and high > WIDE_RANGE * low
         mesh = panel.pcolormesh(
             [[float(value) if value in known else nan for value in line] for line in values],
             cmap=self._colours(),
-            norm=LogNorm(low, high) if is_wide else Normalize(low if is_inverse else 0, high),
+            norm=LogNorm(low, high) if is_wide else Normalize(low if lower_is_worse else 0, high),
             **borders,
         )
         ticks = FuncFormatter(lambda value, _: literal(self._text(round(value))))
         bar = panel.figure.colorbar(mesh, ax=panel, format=ticks, pad=0.02, aspect=4 + len(cells))
         bar.ax.yaxis.set_minor_formatter(NullFormatter())
-        return legend + ["colours are logarithmic"] * is_wide
+        return [*legend, "colours are logarithmic"] if is_wide else legend
 
     def _colours(self) -> Colormap:
         """A colour map without its palest part, which would look like zero."""
         base = colormaps[{"value_failed": "Reds", "value_late": "Blues"}.get(self._name, "YlOrRd")]
         colours = ListedColormap([base(level) for level in range(55, 225)])
-        return colours.reversed() if self._is_inverse else colours
+        return colours.reversed() if self._lower_is_worse else colours
 
     def _text(self, value: int) -> str:
         if METRICS[self._name].unit != "money":
@@ -178,8 +178,9 @@ class HeatMap:
         for x, y, row in runs:
             if ranking.is_screened and not row.is_screened:
                 panel.add_patch(Rectangle((x, y), 1, 1, fill=False, linewidth=1.8, clip_on=False))
+        legend = ["+: at least"] if bounds else []
         screening = "framed: full run; unframed: screened estimate"
-        return ["+: at least"] * bool(bounds) + [screening] * ranking.is_screened
+        return [*legend, screening] if ranking.is_screened else legend
 
 
 def _title(name: str) -> str:

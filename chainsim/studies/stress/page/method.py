@@ -1,9 +1,10 @@
 """Writes the sentences on the method and the assumptions of a stress test, for its HTML page.
 
-A stress test takes down one *target* (an institution or a city) at a time, from many starts. Most
-outages are only *screened*, that is, estimated without consensus. A *remedy* is a changed setting
-that the test compares with the original. Value is *held up* while it waits because of the outage.
-The first *sheet* of the page has the findings, and later ones have the details.
+A stress test takes down one *target* (an institution or a city) at a time, and tries many *starts*
+(times at which the outage begins). Most outages are only *screened*, that is, estimated without
+consensus. A *remedy* is a changed setting that the test compares with the original. Value is *held
+up* while it waits because of the outage. A ``Point`` is the tuple of overrides that defines one
+run, such as ``("network.loss=0.05",)``. The page's first *sheet* has the findings; details follow.
 """
 
 from __future__ import annotations
@@ -61,11 +62,11 @@ def main_assumptions(analysis: Analysis) -> str:
             others = "the findings come from full simulations, and most other amounts"
         clauses.append(f"{others} are estimates from a simpler simulation")
     if findings.scope.cities:
-        # Even a stated site may be a guess about a ledger that doesn't exist yet.
+        # The ledger may not exist yet, so even the sites that the scenario states are assumptions.
         clauses.append(f"halts depend on the servers' assumed sites: {_places(analysis.scenario)}")
     if not findings.remedies:
         clauses.append("no remedy was tested")
-    if findings.without_outage:  # the money figures of the run without faults
+    if findings.without_outage:  # these clauses apply only if the test measured money
         clauses += [
             f"{_credit(analysis.scenarios.values())}, and don't change their plans",
             "what fails never settles"
@@ -76,7 +77,7 @@ def main_assumptions(analysis: Analysis) -> str:
 
 
 def limits(findings: Findings) -> list[str]:
-    """Clauses on how long value must wait to count, and on the starts that the search left out."""
+    """Clauses on two limits of the test: the shortest wait that counts, and any untried starts."""
     scope = findings.scope
     clauses = []
     if scope.held_up_after_us:
@@ -141,7 +142,7 @@ def describe_runs(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
     words = plural(len(ranking.rows), "simulated run")
     if any(targets):
         words += f" on {plural(len(targets), 'target')}"
-    if starts[1:]:
+    if len(starts) > 1:
         words += f", at {len(starts):,} starts from {starts[0]} to {starts[-1]}"
     values = labels(ranking).values()
     settings = [

@@ -1,8 +1,11 @@
-"""Builds the rows of the table of settlements for transactions that state their own amounts.
+"""Builds those rows of a run's table of settlements that come straight from a request.
 
-Transfers, seizures, mints and burns settle as they execute, so they never become obligations. The
-same goes for any request that the ledger refuses. A *move*, an investor's change of custodian,
-changes no owner and gets no row.
+The table has one row (``Movement``) for each movement of value. Most rows follow an obligation that
+the ledger records, such as a queued payment or an agreed trade. Two kinds of request leave no
+obligation, so their rows are built here from the accounts and amounts that they state:
+
+- transfers, seizures, mints and burns, which settle as they execute;
+- payments, trade proposals and any of the above that the ledger refuses.
 """
 
 from __future__ import annotations
@@ -48,24 +51,25 @@ def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
 
 
 def changes_custodian(books: Books, body: tx.Body | None) -> bool:
-    """Whether a transaction belongs to a ``move``, which changes no owner and so has no row."""
+    """Whether a transaction only takes an investor's assets to a new custodian. The owner stays the
+    same, so this is no settlement and gets no row."""
     return is_move(body, lambda id_: books.accounts[id_].owner if id_ in books.accounts else None)
 
 
 class Requested:
-    """Follows the chain for the rows that the register of obligations lacks: the movements that
-    settle at once, and all that the ledger refuses."""
+    """Reads the chain's receipts, and collects the rows of immediate and of refused requests."""
 
     def __init__(self, books: Books) -> None:
         self._books: Final = books
         self.settled: Final[list[Movement]] = []
         self.refused: Final[dict[Digest, Movement]] = {}
-        """The first refusal of each request. A copy of the request may still have succeeded."""
+        """The row of each request's first refusal. The request may have succeeded when resent."""
         self.moves: Final[list[Leg]] = []
-        """The transfers to their owners' new custodians."""
+        """The transfers by which investors changed their custodian."""
 
     def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
         types = IMMEDIATE if receipt.code == OK else REQUESTING
+        # ``ENVELOPE_CODES`` reject a request before its content is read, as for a bad signature.
         if request is None or receipt.type not in types or receipt.code in ENVELOPE_CODES:
             return
         body = body_in(request)
