@@ -15,7 +15,7 @@ class Chain:
         self._genesis_hash: Final = genesis_hash
         self._blocks: list[Block] = []
         self._tip: Header | None = None
-        """The header of the last block or installed state; None at genesis."""
+        """The header of the last block, or of a snapshot installed since; None at genesis."""
 
     @property
     def height(self) -> Sequence:
@@ -73,5 +73,5 @@ class Chain:
 
 
 def weight_of(blocks: list[Block]) -> int:
-    """The number of blocks plus the number of their transactions."""
+    """Estimate the memory that blocks take: one unit for each block and for each transaction."""
     return len(blocks) + sum([len(block.batch.requests) for block in blocks])

@@ -5,8 +5,8 @@ the accounts and parties that it watches, its *subjects*. A round collects the h
 first, then the final balances, then the receipts. Each ``add`` method accepts a response or returns
 the reason for rejecting it. Results count only once the round is complete.
 
-Receipts are complete if the old balance plus their postings equals the new balance. Receipts
-without a net effect can therefore be withheld from an observer, but never altered.
+To detect missing receipts, the observer checks that the old balance plus the receipts' postings
+equals the new balance. A validator can thus hide only receipts that cancel out, and alter none.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Round:
         self._anchor: Final = anchor
         self._watch: Final = watch
         self.lowest: Sequence = max(anchor.height + 1, target.sequence - MAX_GAP + 1)
-        """The lowest height whose header is wanted; raised if no validator still has it."""
+        """The lowest height whose header is wanted. It rises if no validator has that header."""
         self.read: Sequence = 0
         """The block up to which the receipts of ``unread[0]`` are read."""
         self.readers: list[NodeId] = []
@@ -167,7 +167,8 @@ class Round:
         return ""
 
     def skip_older_half(self) -> None:
-        """Stop verifying the older half of the blocks, and fetch the others' receipts again."""
+        """Give up on the older half of the round's blocks, and fetch the receipts of the newer half
+        from the start."""
         self.lowest = self.top + 1 + len(self.headers) // 2
         for height in range(self.top + 1, self.lowest):
             del self.headers[height]

@@ -1,8 +1,8 @@
 """Facts that follow from a scenario's fields: its protocol's rules, its length and its nodes.
 
 A protocol's *declaration* states its messages, leader rule and fault model. The *plan* is the list
-of transactions (*steps*) that the scenario sends. The loader also calls the functions on nodes for
-a scenario with errors, so they skip entries that are not ``whole`` (validly parsed).
+of transactions (*steps*) that the scenario sends. The functions that list nodes must also work on a
+scenario with errors, so they skip entries that are not ``whole`` (validly parsed).
 """
 
 from __future__ import annotations
@@ -34,23 +34,26 @@ def declared(scenario: Scenario) -> Declaration:
 
 
 def configured_bound(scenario: Scenario) -> FaultBound:
-    """The protocol's fault bound with ``consensus.quorum``, which validators and figures follow.
-    Fault budgets use the declared bound instead."""
+    """The protocol's rule for f and the quorum size, as changed by ``consensus.quorum``.
+
+    Validators and metrics use this. The limit on Byzantine faults ignores ``consensus.quorum``.
+    """
     return msgspec.structs.replace(declared(scenario).fault_bound, quorum=scenario.consensus.quorum)
 
 
 def simulated_quorum(scenario: Scenario) -> str:
-    """The reason why real nodes refuse the scenario's quorum; empty if it sets none."""
+    """The error for running real nodes with ``consensus.quorum``; empty if that isn't set."""
     return "" if scenario.consensus.quorum is None else SIMULATED_QUORUM
 
 
 def conduct(scenario: Scenario) -> Conduct:
-    """The behaviour that the checks may expect of the scenario's honest validators."""
+    """What the checks may expect of honest validators, such as whether they resend votes."""
     return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
 
 
 def last_planned_us(scenario: Scenario) -> int:
-    """The latest time that a step or a fault may have."""
+    """The latest time for which a step or fault may be planned. With ``plan_until``, that can be
+    after the end of the run."""
     if isinstance(scenario.plan_until, int):
         return max(scenario.duration, scenario.plan_until)
     return scenario.duration

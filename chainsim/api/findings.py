@@ -24,7 +24,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
 from chainsim.explore.sweep.ledger_run import needed_for, run_on_ledger
 from chainsim.explore.sweep.outcome import Found, NothingFails, fault_kinds, run_scenario
-from chainsim.explore.sweep.recorded_failures import rebuilt, run_again
+from chainsim.explore.sweep.recorded_failures import load_recorded, run_again
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
@@ -105,7 +105,7 @@ class Saver:
     def confirm(self, group: Group) -> None:
         """Run again a failure that an earlier version (``recorded_by``) left in the journal. If it
         repeats, clear ``recorded_by``, so that the group can be saved."""
-        scenario = rebuilt(group.scenario, group.recorded_by)
+        scenario = load_recorded(group.scenario, group.recorded_by)
         if scenario is None:
             scenario = scenario_of(self._job, group.seed)
             if not group.ledger_only and fault_kinds(scenario) != group.faults:

@@ -26,7 +26,8 @@ from nodes.host import Disk, Write
 from nodes.wal import FileId, Mark
 
 OUTDATED: Final = "outdated"
-"""The name of a file that marks the vote log as outdated, and holds the evidence."""
+"""The name of a marker file that stops the node from signing, because its vote log is older than
+votes that it has sent. The file's text gives the evidence."""
 
 
 class _File:
@@ -64,7 +65,7 @@ class Flush:
             for file in files
             if file.appended
         ]
-        """(file, data, offset); at offset 0 the data replaces the file."""
+        """(area, data, offset) for each file to write; at offset 0 the data replaces the file."""
         self.superblock: Final = superblock
         for file in files:
             file.appended = bytearray()
@@ -120,15 +121,16 @@ class Files(Disk):
         return {path.name: path.read_bytes() for path in self._folder.glob("*") if path.is_file()}
 
     def open(self) -> Found:
-        """Recovers the files at boot: truncates damaged tails and syncs the rest. If the result is
-        ``forgotten`` (votes were lost), the key must not sign again. Raises ``OSError``."""
+        """Recovers the files at boot: truncates damaged tails and syncs the rest. Returns the
+        records that were read. If the result's ``forgotten`` is set, votes were lost, and the node
+        must not sign with its key again. Raises ``OSError``."""
         image = self.image()
         if OUTDATED in image:
             return Found({}, image[OUTDATED].decode(errors="replace"))
-        found = durable.find(image, self._owner, self._formats)
-        if found.forgotten:
-            return found
-        for area, reading in found.files.items():
+        recovered = durable.find(image, self._owner, self._formats)
+        if recovered.forgotten:
+            return recovered
+        for area, reading in recovered.files.items():
             (self._folder / (area + durable.NEW_SUFFIX)).unlink(missing_ok=True)
             before = image.get(area, b"")
             generation, data = reading.generation, before[: reading.length]
@@ -144,7 +146,7 @@ class Files(Disk):
             self._files[area] = _File(self._owner, area, mark)
         sync_path(self._folder)
         self.flush().mark(sync_folder=True)
-        return found
+        return recovered
 
     def append(self, write: Write) -> None:
         super().append(write)
@@ -158,7 +160,7 @@ class Files(Disk):
 
 
 def _generation(image: Mapping[str, bytes], owner: NodeId, area: Area) -> int:
-    """A data file's rewrite count from the superblock; used if the file's header is damaged."""
+    """Reads a file's generation from the superblock, for use when the file's header is damaged."""
     superblock = durable.read_superblock(image[durable.SUPERBLOCK], owner)
     mark = superblock.marks.get(area) if superblock is not None else None
     return mark.generation if mark is not None else 0

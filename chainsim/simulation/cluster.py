@@ -1,6 +1,7 @@
-"""The interface through which faults and observers reach all hosts and the network.
+"""The interface through which injected faults and tracing reach a simulation's hosts and network.
 
-``World`` implements it, and documents the attributes. Importing ``World`` itself would be a cycle.
+``World``, the class of a whole simulation, implements it and documents each attribute in full.
+The modules that use it are imported by ``World``, so they can't import that class themselves.
 """
 
 from collections.abc import Callable
@@ -21,30 +22,31 @@ from nodes.byzantine import Draws as AttackerDraws
 from nodes.hostile_clients import Tactics
 
 Council = Callable[[NodeId, bytes, Committee], tuple[NodeId, bytes, tuple[str, ...]]]
-"""Builds a key rotation: (validator, new key, committee) -> (client, operation, co-signers)."""
+"""Builds the transaction that replaces a validator's key. Takes (validator, new public key, current
+committee), and returns (the client that submits it, the encoded transaction, its co-signers)."""
 
 Adversary = Callable[[NodeId, str, Options, AttackerDraws], Disguise]
-"""Builds a Byzantine wrapper from (validator, behaviour, options, random stream). It gets only that
-validator's own signer."""
+"""Makes a validator Byzantine. Takes (validator, name of the behaviour, options, random numbers),
+and returns a wrapper (``Disguise``) around the honest node that can sign only as that node."""
 
 Intruder = Callable[[NodeId, str, Tactics, AttackerDraws, TimerKey], Disguise]
-"""Builds a client attack from (client, attack, tactics, random stream, timer). It runs alongside
-the honest client and gets only that client's own signer."""
+"""Makes a client attack the network. Takes (client, name of the attack, options, random numbers,
+timer), and returns a wrapper that runs beside the honest client and can sign only as it."""
 
 
 class Cluster(Environment[SimHost], Protocol):
     """The part of ``World`` that faults, tracing and status queries use."""
 
     validators: list[SimHost]
-    seats: int
-    latecomers: dict[str, NodeId]
-    admissions: dict[NodeId, int]
-    joined: set[NodeId]
-    entrants: set[NodeId]
+    seats: int  # the size of the first validator set
+    latecomers: dict[str, NodeId]  # the nodes that join later, by the names that faults use
+    admissions: dict[NodeId, int]  # until when the party of a planned node has only a client
+    joined: set[NodeId]  # the nodes that have joined during the run
+    entrants: set[NodeId]  # the nodes that the scenario's actions add
     fault_bound: FaultBound
     first_committee: Committee | None
-    closed: bool
-    reseeded: str
+    closed: bool  # whether new submissions and faults have stopped
+    reseeded: str  # a suffix for the names of all random streams
     adversary: Adversary | None
     intruder: Intruder | None
     council: Council | None
@@ -57,12 +59,12 @@ class Cluster(Environment[SimHost], Protocol):
     @property
     def now_us(self) -> int: ...
     @property
-    def submissions_ahead(self) -> int: ...
+    def submissions_ahead(self) -> int: ...  # planned requests that clients have yet to get
     def primary(self) -> SimHost: ...
     def committee(self) -> Committee | None: ...
-    def traffic(self) -> tuple[int, dict[str, int]]: ...
-    def answered(self, record: Record) -> None: ...
-    def accused(self, now_us: int, found: Misbehaviour) -> None: ...
+    def traffic(self) -> tuple[int, dict[str, int]]: ...  # messages sent, and dropped by cause
+    def answered(self, record: Record) -> None: ...  # notes a client's progress with a request
+    def accused(self, now_us: int, found: Misbehaviour) -> None: ...  # submits the evidence
     def submit(
         self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...]
     ) -> None: ...

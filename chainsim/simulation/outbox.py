@@ -1,9 +1,9 @@
 """Carries out a simulated node's effects: its disk writes, messages, timers and trace records.
 
 ``nodes.host`` decides their order: a message waits until all earlier writes are durable. This
-module adds the time that an fsync takes. The node's trace records (``emit``) are written just
-before the messages that wait for the same fsync. If an effect triggers a fault that ends the
-process, the remaining effects are dropped.
+module adds the time that an fsync takes. Trace records wait for the fsync too (see ``emit``), and
+are written just before the messages. A fault can be triggered by an effect; if it ends the process,
+the remaining effects are dropped. ``host.incarnation`` changes whenever that happens.
 """
 
 from __future__ import annotations
@@ -48,9 +48,11 @@ class Outbox:
         on_early_sync: Callable[[], None],
     ) -> None:
         self._world: Final = world
+        """The names of the events that would trigger some fault."""
         self._awaited_events: Final = world.faults.awaited
         self._host = host
         self._on_early_sync = on_early_sync
+        """Called if an fsync starts while the host's CPU work is simulated ahead of time."""
         self._disk: Final = host.disk
         self._queue: Final = nodes.host.EffectHost(host.disk, timers)
         self.synced_at_us = 0
@@ -71,13 +73,14 @@ class Outbox:
         }
 
     def died(self, now_us: int, outlives: int) -> None:
-        """At a crash, emit the trace records whose disk writes (up to number ``outlives``)
-        survived, and drop all other pending output."""
+        """Handle a crash in which the first ``outlives`` disk writes survive. Emit the trace
+        records that waited only for those writes, and drop all other pending output."""
         self._waiting_us, self.is_applying = None, False
         for what in self._queue.end(outlives):
             self._world.emitter.emit(now_us, self._host, what)
 
     def discard(self) -> None:
+        """Break the reference cycles with the host, so that it is freed."""
         del self._host, self._on_early_sync
         self._table.clear()
         self._queue.end()
@@ -94,7 +97,7 @@ class Outbox:
                 return  # the effect triggered a crash
         self.is_applying = False
         if self._disk.appended != appended and host.promised.may_crash:
-            host.promised.note()
+            host.promised.note()  # remember what the node must restore if it crashes now
         if STEPPED in self._awaited_events and any(type(effect) in _WRITES for effect in effects):
             self._world.faults.happened(now_us, STEPPED, host)
         if self._disk.appended != self._disk.started:
@@ -109,8 +112,8 @@ class Outbox:
             self._sync(now_us)
 
     def emit(self, now_us: int, what: do.Effect | do.TimerKey) -> None:
-        """Record an effect or a timer once all earlier writes are durable. A power cut before then
-        drops the record, because the step has left no trace on any node."""
+        """Add an effect or a timer to the trace once all earlier writes are durable. After a power
+        cut before then, no node shows any sign of the step, so the trace omits it too."""
         if self._queue.withhold(what):
             recorder = self._world.recorder
             if recorder.withheld:
@@ -140,7 +143,7 @@ class Outbox:
     # The disk
 
     def _write(self, now_us: int, host: HostBase, effect: do.Persist | do.Compact) -> None:
-        if host.disk_watched:
+        if host.disk_watched:  # a fault is waiting to strike at a write or fsync
             self._world.faults.writes(now_us, host, effect)
         else:
             self._disk.append(effect)

@@ -1,8 +1,10 @@
-"""Takes the records of a run: computes the digest, writes the trace, and informs subscribers.
+"""Receives the records of a run's events, and hashes, writes and publishes them.
 
-The *digest* is a hash that identifies the run. The method by which a record enters decides where it
-goes: ``record`` hashes, writes and publishes it, ``note`` writes and publishes it, and ``detail``
-only publishes it. After ``seal``, a run may continue for its checks without changing the digest.
+The *digest* is a hash of the main records, which identifies the run. The *trace* is the file of
+records, and to *publish* a record is to pass it to subscribers, such as checks. The method
+``record`` does all three, ``note`` writes and publishes, and ``detail`` only publishes. ``seal``
+fixes the digest at the scenario's end; the simulation may then go on until the checks reach their
+verdicts.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ _SHARED: dict[type[Record], str] = {
     Accused: "evidence",
     MessageMoved: "message",
 }
-"""For each record type, the field that is shared in memory and omitted from files and digest."""
+"""For each record type, a field that refers to a large object. Only subscribers get that field."""
 
 _PENDING_LIMIT = 512
 """The number of records buffered before they are hashed and written."""
@@ -52,6 +54,7 @@ _COMPRESSION = 3
 """The gzip level of traces: 12 % larger than level 6, in less than half the time."""
 
 Level = Literal["off", "milestones", "messages"]
+"""How much the trace file has: nothing, the main records and notes, or every message as well."""
 Subscriber = Callable[[Any], object]
 
 
@@ -69,8 +72,9 @@ def without_shared(record: Record) -> Record:
 class Recorder:
     """Hashes a run's main records, notifies subscribers and writes the trace file.
 
-    Neither the level nor subscribers change the digest. ``messages``, ``work`` and ``withheld`` say
-    whether ``MessageMoved``, ``Worked`` and ``Withheld`` records need to be built.
+    Neither the level nor subscribers change the digest. The flags ``messages``, ``work`` and
+    ``withheld`` say whether anything uses ``MessageMoved``, ``Worked`` and ``Withheld`` records, so
+    that the simulator can skip building them.
     """
 
     def __init__(self, level: Level = "off", path: Path | None = None) -> None:
@@ -80,11 +84,11 @@ class Recorder:
         self.inspects = False
         """Whether a subscriber wants the replicas' invariants to be evaluated."""
         self.activity: Activity | None = None
-        """Takes the steps of simulated validators, if it is set before they boot."""
+        """A log of each validator's inputs and outputs. It is filled only if set before boot."""
         self.after_seal: Callable[[Recorder], None] | None = None
         """A callback that renews the subscriptions that must continue after ``seal``."""
         self.hashes_notes = False
-        """Whether the digest covers an external protocol's notes, as it did up to release 0.3.0."""
+        """Whether to hash the notes of a protocol in another process, to match runs from 0.3.0."""
         self._subscribers: dict[type[Record], list[Subscriber]] = {}
         self._signed: dict[str, list[Subscriber]] = {}
         """Subscribers to ``Signed``, for each message type that a subscription names."""
@@ -132,11 +136,12 @@ class Recorder:
             self.inspects = True
 
     def _named(self, kind: type[Record]) -> dict[str, list[Subscriber]] | None:
+        """The subscribers by name for a record type; None if it can't be filtered by name."""
         return {Signed: self._signed, Reached: self._reached, Sent: self.sent}.get(kind)
 
     def seal(self) -> None:
-        """Ends the measured run: freezes digest and file, and drops all subscribers except those to
-        violations. ``after_seal`` may then subscribe again."""
+        """Makes the digest and the trace final, except that violations are still written. Drops all
+        subscribers but those to violations; ``after_seal`` may then subscribe again."""
         self._flush()
         self.sealed = True
         violation_subscribers = self._subscribers.get(Violation, [])

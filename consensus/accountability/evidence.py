@@ -1,11 +1,11 @@
-"""Verification of misbehaviour evidence, as a pure function of signed messages (rules 33, 34).
+"""Decides whether signed messages prove that a validator misbehaved, e.g. by voting twice.
 
 It works offline from the chain id, the epoch's public keys and the window. Replicas use it before
 they report a peer, and ``chainsim verify`` uses it on files. Evidence must not contain unsigned
 content, such as the batch attached to a PRE-PREPARE.
 
-An honest validator is never proven guilty: its sign guard prevents conflicting signatures, and is
-restored from the vote log after a crash (rules 23 and 24).
+An honest validator is never proven guilty: it logs what it signs, and refuses to sign a conflicting
+message even after a crash. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -44,8 +44,8 @@ class Rules(msgspec.Struct, frozen=True):
     authentic: Authentic
     """Checks a message's chain, epoch and signature."""
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool]
-    """Checks that CHECKPOINTs make a sequence stable. An epoch's initial checkpoint is signed by
-    the previous committee (rule 27)."""
+    """Checks that the given CHECKPOINT messages prove a stable checkpoint at the given sequence.
+    The checkpoint at which an epoch begins is signed by the previous committee (rule 27)."""
     kinds: Mapping[str, Judge]
     """The verifier of each provable kind of misbehaviour, by name."""
 
@@ -58,7 +58,8 @@ def public_rules(
     verifier: Verifier,
     kinds: Mapping[str, Judge],
 ) -> Rules:
-    """Build ``Rules`` for a third party; ``before`` is the previous epoch's committee, if any."""
+    """Build ``Rules`` from public keys alone, for a verifier that is not a replica. ``before`` is
+    the previous epoch's committee, if any."""
     authentic = partial(signed_by_member, chain, committee, verifier.verify)
 
     def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
@@ -110,8 +111,10 @@ Judge = Callable[[Misbehaviour, Rules], Verdict]
 
 
 def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
-    """Build the verifier for a ``commit`` vote that conflicts with its sender's earlier-phase
-    message (one of the types ``before``) for the same slot."""
+    """Build the verifier for a validator that accepts one digest for a slot and commits to another.
+
+    ``commit`` is the type of the COMMIT, and ``before`` has the types of earlier phases' messages.
+    """
     last, earlier = commit.TYPE.upper(), " or ".join(kind.TYPE.upper() for kind in before)
 
     def judged(what: Misbehaviour, rules: Rules) -> Verdict:

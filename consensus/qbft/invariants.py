@@ -4,6 +4,9 @@
 *seals* (COMMITs) that it has not acted on. ``promises`` lists what the replica has committed itself
 to, and so must still know after a crash. Both read the components' private tables and change
 nothing. The checks that all protocols share are in ``consensus.common.self_checks.invariants``.
+
+Rule numbers are those of ``consensus/qbft/README.md``. In the code, a QBFT round is called ``view``
+and a height ``sequence``; ``Height.own`` is the replica's own latest ROUND-CHANGE.
 """
 
 from __future__ import annotations
@@ -24,7 +27,7 @@ from consensus.replica_state.promises import Promises
 
 
 def promises(core: Core) -> Promises:
-    """The round, votes and prepared block that a boot must restore."""
+    """Return the round, votes and prepared block that the replica must restore after a crash."""
     height, votes, locks, voted = Height(core.height), {}, {}, 0
     if core.options.remember_round:
         height = core.agreement.restored or core.agreement.current
@@ -52,6 +55,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     agreement, current = core.agreement, core.agreement.current
     if (current.sequence, current.view) != (core.height, core.view):
         yield f"holds the votes of round {current.view} at height {current.sequence}"
+    # The next height is open for voting if the replica isn't behind, and its window has room.
     is_open = max(core.stable, core.decided) <= core.executed < core.high
     awaited = {
         HELD: agreement._held is not None,
@@ -63,7 +67,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     if current.proposal is not None:
         yield from common.invalid(core, current.proposal)
     for height in filter(None, (current, agreement.restored)):
-        # A later round may need the prepared block, and no peer need have it.
+        # A later round may need the prepared block, and this replica may have the only copy.
         prepared = height.prepared and height.prepared.proposal
         if prepared and (prepared.batch is None or prepared.batch.digest != prepared.digest):
             yield f"has lost the block that it prepared at height {height.sequence} (rule 8)"
@@ -73,14 +77,16 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from common.stranded(core, [current.proposal])
         if current.own is not None and core.options.remember_round and common.is_sampled(core):
             yield from _evidence(core, current, current.own)
+        # A peer that reports missing messages must get them again.
         if core.options.resend:
-            yield from common.withheld(core, _owed(core, current), core.catch_up.resend)
+            yield from common.withheld(core, _own_messages(core, current), core.catch_up.resend)
         if core.options.gossip:
             yield from common.withheld(core, _relayed(core, current), core.gossip.resend)
 
 
 def _buffers(core: Core, *, is_open: bool) -> Iterator[str]:
-    """Check that stored messages are authentic, and that buffered ones are really early."""
+    """Check that stored messages are authentic, and that those buffered for later can't be handled
+    yet: they must be for a later height or round, unless the height isn't open for voting."""
     early = [m for kept in core.agreement.early.kept._kept.values() for m in kept.values()]
     yield from common.forged(core, (*early, *core.agreement.current.changes.values()))
     for message in early:
@@ -109,7 +115,8 @@ def _votes(core: Core, current: Height) -> Iterator[str]:
 
 
 def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
-    """Check that the round is timed, that peers are followed, and that a proposer proposes."""
+    """Check that the round timer runs if there is work, that the replica joins enough peers in a
+    later round, and that it proposes when it is the proposer and may do so."""
     options, committee = core.options, core.committee
     is_empty_due = options.empty_block_interval_us is not None and (
         core.view > 0 or EMPTY not in timers
@@ -131,26 +138,27 @@ def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
 
 
 def _evidence(core: Core, current: Height, change: RoundChange) -> Iterator[str]:
-    """Check that this honest replica's own messages can't be used to convict it."""
+    """Check that the replica's own COMMITs and its ROUND-CHANGE ``change`` don't contradict each
+    other, which would be evidence of misbehaviour against an honest replica."""
     votes = [vote for ballot in current.commits.values() for vote in ballot.votes.values()]
     if seals := core.agreement.decisions.get(core.executed):
         votes += seals.commits
     return common.framed(core, votes, change.header)
 
 
-def _owed(core: Core, current: Height) -> list[Message]:
-    """The replica's own messages that a peer in its round may need (rule 16)."""
-    owed: list[Message | None] = [current.prepares.votes.get(core.position)]
-    owed += (ballot.votes.get(core.position) for ballot in current.commits.values())
+def _own_messages(core: Core, current: Height) -> list[Message]:
+    """The replica's own messages that it must resend to a peer that lacks them (rule 16)."""
+    sent: list[Message | None] = [current.prepares.votes.get(core.position)]
+    sent += (ballot.votes.get(core.position) for ballot in current.commits.values())
     if current.own is not None and current.own.view == core.view:
-        owed.append(current.own)
+        sent.append(current.own)
     if core.leader == core.id and not core.pacer.is_limiting:
-        owed.append(current.proposal)
-    return list(filter(None, owed))
+        sent.append(current.proposal)
+    return list(filter(None, sent))
 
 
 def _relayed(core: Core, current: Height) -> list[Message]:
-    """The messages of others that a peer in the replica's round may need (rule 20)."""
+    """Others' messages that the replica must relay to a peer that lacks them (rule 20)."""
     held: list[Message] = [c for c in current.changes.values() if c.view >= core.view]
     held += (*current.prepares.votes.values(), *current.commits[core.view].votes.values())
     return [message for message in held if message.sender != core.id]

@@ -1,4 +1,4 @@
-"""QBFT's forwarding of client requests (rule 3)."""
+"""Decides when and to whom a QBFT replica forwards clients' requests (rule 3 in README.md)."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from consensus.messages import Request
 from consensus.types import Sequence, View
 
 EARLY_FORWARD_DIVISOR: Final = 8
-"""If the proposer is not one of the first validators, waiting requests are forwarded to it after
-the request time-out divided by this. By then, it has usually proposed those that it has."""
+"""Shortens the wait before forwarding to a proposer that joined after genesis, to a block interval
+plus the request time-out divided by this. By then it has usually proposed the requests it has."""
 
 
 class Requests(requests.Requests):
@@ -22,14 +22,14 @@ class Requests(requests.Requests):
     """
 
     _forwarded_in: tuple[Sequence, View] | None = None
-    """The executed height and the round in which the timer last expired."""
+    """The executed height and the round in which the forwarding timer last expired."""
 
     @property
     def wait_us(self) -> int:
         """The time after which unproposed requests are forwarded.
 
-        It is shorter, once in each round, if the proposer joined after the genesis: a client learns
-        of that validator only from its next reply, and sends it nothing until then.
+        A proposer that joined after genesis may lack requests, because a client learns of it only
+        from its next reply. So the first wait in each round of such a proposer is shorter.
         """
         core = self.core
         is_newcomer = core.leader not in core.configurations.at(0)
@@ -45,10 +45,10 @@ class Requests(requests.Requests):
 
     @property
     def passes_on(self) -> bool:
-        return False
+        return False  # unlike in PBFT, a request is never forwarded on arrival
 
     def pass_on(self, request: Request) -> None:
-        self.watch()
+        self.watch()  # only start the forwarding timer
 
     def send(self, request: Request) -> None:
         if self.core.view == 0:

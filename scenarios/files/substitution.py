@@ -3,6 +3,11 @@
 The loader calls ``fill`` before validation: ``balances = "cash.csv"`` becomes the list of balances
 that the scenario could have spelled out. The origin of each value is remembered, so that a later
 validation error names the file, the line and the column that the value came from.
+
+A reference may have *options* on how to read the file. If the file is ambiguous, the error suggests
+options with the value "?", which stay *unanswered* until the user fills them in. To find all such
+questions at once, the file is read again with guessed answers (*trial* readings). A *remedy* is the
+advice at the end of an error, and ``use`` the kind of file, such as "balances" or "log".
 """
 
 from __future__ import annotations
@@ -62,17 +67,18 @@ _MAX_ROW_ERRORS: Final = 5
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(.+))?")
 """Matches the end of an error's path, such as ``[3].amount``: the item's index and its field."""
-_OF_TIME: Final = ("time", "date", "deadline")
-"""The fields of a log's row that a wrong time zone can make invalid."""
+_TIME_FIELDS: Final = ("time", "date", "deadline")
+"""The fields of a transaction log that a wrong time zone can make invalid."""
 
 Origins = dict[str, tuple[FileTable, tuple[Place, ...], list[Shift]]]
-"""Maps an imported array's field path to its source file, the position of each item, and the
-doubtful conversions of its times."""
+"""For each imported array, by its path in the scenario: (the file with its options, each item's
+line and columns, the time-zone conversions that may be wrong)."""
 
 
 def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioError]:
     """Add the source file, line and column, and a remedy, to errors about imported values."""
     sources = [_source(origins, error) for error in errors]
+    # The faulty lines of each file, for the advice to skip them.
     lines: dict[str, set[int]] = {path: set() for path in origins}
     for path, cause in filter(None, sources):
         if cause.remedy is not Remedy.STATED:
@@ -101,7 +107,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
 
 
 def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
-    """Add the latency file's name to an error that one of its latencies caused."""
+    """If an error blames the latencies for a wrong status interval, name their file in it."""
     field = "network.latency"
     if field not in origins or error.path != "consensus.status_interval":
         return error
@@ -121,7 +127,7 @@ def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | N
             column = place.columns.get("_".join(parts)) or place.columns.get(parts[0], 0)
             named = f"{field}: " if error.message.startswith("missing") and not column else ""
             shift = next((candidate for candidate in shifts if place.line in candidate.lines), None)
-            if shift and field in _OF_TIME:
+            if shift and field in _TIME_FIELDS:
                 return path, _after_shift(error.message, place.line, shift)
             remedy = Remedy.STATED if error.has_remedy else Remedy.GENERAL
             return path, FileError(named + error.message, place.line, column, remedy)
@@ -148,9 +154,9 @@ def fill(
 ) -> tuple[list[ScenarioError], Located]:
     """Replace file references in a parsed scenario by the files' contents, in place.
 
-    ``places`` comes from ``references.file_fields``. Return the errors from reading the files, and
-    a function that adds the file, line and column to a later validation error about an imported
-    value.
+    ``places`` has a tuple (table, key, path, use) for each reference. Return the errors from
+    reading the files, and a function that adds the file, line and column to later validation errors
+    about imported values.
     """
     errors: list[ScenarioError] = []
     origins: Origins = {}
@@ -179,19 +185,18 @@ def fill(
         if (options := _options(answered(named), path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
             summary.advice = Advice(options.stated())
-            # The calendar, which may add this field, is read before any log.
+            # Read the weekend afresh, because an earlier calendar file may have set it.
             weekend = weekend_of(table_at(genesis).get("weekend"))
             reading = replace(
                 context, **asdict(options), parent=parent, summary=summary, weekend=weekend
             )
-            if (
-                found := _content(use, reading, answered(named, is_open=True), folder, errors)
-            ) is not None:
+            unanswered = answered(named, is_open=True)
+            if (imported := _content(use, reading, unanswered, folder, errors)) is not None:
                 if directory.matched:
                     summary.note(matches_note(directory.matched))
                 report(summary)
-                origins[path] = (options, found.places, summary.shifts)
-                return found
+                origins[path] = (options, imported.places, summary.shifts)
+                return imported
         if use in ("parties", "balances"):
             directory.is_complete = False
         return Content(_STAND_INS.get(use))
@@ -207,6 +212,7 @@ def fill(
         elif use == "parties":  # the reader adds the parties itself, and returns their balances
             holdings = content(named, path, use, table).value or []
         elif isinstance(named, list) or is_country_or_market(named):
+            # A calendar can mix files, names of countries or markets, and single dates.
             table[key], weekends = [], Weekends(document)
             for item in named if isinstance(named, list) else [named]:
                 if is_file(item) or isinstance(item, dict):
@@ -219,6 +225,7 @@ def fill(
         elif (value := content(named, path, use, table).value) is not None:
             table[key] = value
     if origin := origins.pop("genesis.parties", None):
+        # Items imported from a file of parties are balances, so their errors have that path.
         if not document["genesis"].get("balances"):
             origins["genesis.balances"] = origin
         _add_holdings(document["genesis"], holdings, report)
@@ -226,8 +233,7 @@ def fill(
 
 
 def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], report: Report) -> None:
-    """Add the balances from ``genesis.parties`` for the accounts that ``genesis.balances``
-    lacks."""
+    """Add the balances from a file of parties, unless ``genesis.balances`` has their account."""
     registered = {str(row.get("account")) for row in tables(genesis, "balances")}
     if both := sorted(registered & {row["account"] for row in holdings}):
         report(f"genesis.balances replaces the amounts in genesis.parties of {listed(both)}")
@@ -296,7 +302,7 @@ def _content(
     """Read a data file; if that fails, or an option is ``unanswered``, add a single error for the
     whole file to ``errors``."""
     outcome: Content | list[str] = [f"{options.file}: out of memory; use fewer rows or columns"]
-    with suppress(MemoryError):  # reported below, when the traceback no longer holds the memory
+    with suppress(MemoryError):  # report it only after its traceback has released the memory
         outcome = _content_or_refusal(use, options, unanswered, folder)
     if isinstance(outcome, Content):
         return outcome
@@ -342,9 +348,8 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
             return lambda reading: of_days(from_icalendar(text, reading), reading)
     options.refuse_others("this kind of table", *OPTIONS[use])
     all_sheets = sheets(data, options.encoding, size, options.warn)
-    if skipped.last_start > (
-        end := max((sheet.rows[-1].line for sheet in all_sheets if sheet.rows), default=0)
-    ):
+    end = max((sheet.rows[-1].line for sheet in all_sheets if sheet.rows), default=0)
+    if skipped.last_start > end:
         raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
     if use != "latency":  # its columns may be separated by spaces
         refuse_fixed_width(data, options.encoding)
@@ -361,7 +366,8 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
                 )
             rows = sum(len(sheet.rows) for sheet in used)
             if used != all_sheets:
-                question.is_spurious = "lines" in question.options  # a sample has other sums
+                # A question about single lines may be due to sampling, which changes the sums.
+                question.is_spurious = "lines" in question.options
                 question.details.append(f"this covers only a sample of {rows:,} rows")
             elif "meanings" in question.options and question.line and rows > SAMPLED_ROWS:
                 question.details.append(f"the counts cover the first {SAMPLED_ROWS - 1} rows")

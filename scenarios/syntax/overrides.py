@@ -19,6 +19,7 @@ from scenarios.errors import ScenarioError, kind_of, quoted
 from scenarios.support import shell
 
 _STEP: Final = re.compile(r"""(?:^|\.)(?:([A-Za-z0-9_-]+)|"([^"]+)"|'([^']+)')|\[([0-9]{1,9})\]""")
+"""One step of a path: a bare or quoted name after a dot, or an index in brackets."""
 _NEEDLESS_QUOTES: Final = re.compile(r"""(["'])([A-Za-z0-9_-]+)\1""")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 """Matches the characters that stand for an argument's undecodable bytes (PEP 383)."""

@@ -8,9 +8,9 @@ To add a figure:
 
 1. Declare it in ``METRICS``.
 2. Add its formula to ``FORMULAS`` in that module, or for money to ``MONEY_FORMULAS`` in
-   ``chainsim.results.values.money.figures``. A figure of money reads a field of ``TotalHarm``,
-   ``HoldUp`` or ``Impact``, which full runs and quick estimates without consensus compute alike.
-   Saved runs lack a new field, so its default must mean unknown.
+   ``chainsim.results.values.money.figures``. A money formula must read a field of ``TotalHarm``,
+   ``HoldUp`` or ``Impact``, so that it also works for a stress test's estimates without consensus.
+   If you add a field there, its default must mean "unknown", because saved runs lack it.
 3. Test it with values that you worked out by hand, and add a bound that can fail to
    ``tests/simulation/figures/test_gates.py``. Compute a headline figure a second way in
    ``tests/properties/recount.py``.
@@ -45,13 +45,14 @@ class Metric(NamedTuple):
     label: str = ""
     """The figure's unique name on all screens; by default the words of its name."""
     is_listed: bool = True
-    """Whether the lists of the report, ``compare``, Python and ``--vary --csv`` include it."""
+    """Whether the figure appears where all are listed: in the report, ``compare``, the Python API
+    and the CSV of ``--vary``, the option that runs a scenario with several values of a setting."""
     row: str = ""
     """The figure's row in the summary and the dashboard."""
     has_column: bool = False
     """Whether the table of ``--vary`` shows the figure."""
     plain: str = ""
-    """The words after the figure's value in reports and comparisons, for non-technical readers."""
+    """For non-technical readers, the rest of a sentence that begins with the figure's value."""
     field: str = ""
     """A further place in ``summary.json`` that holds the figure, besides ``figures``."""
     shows_zero: bool = True
@@ -63,8 +64,8 @@ class Metric(NamedTuple):
     needs_baseline: bool = False
     """Whether the figure compares the run with the same run without faults."""
     per_asset: bool = False
-    """Whether this figure is computed from the run's settlements of money. Assets that no exchange
-    rate connects then each have their own value."""
+    """Whether the figure is computed from settled amounts. It then has a separate value for each
+    asset that has no exchange rate to the others."""
 
     @property
     def plain_meaning(self) -> str:
@@ -77,7 +78,7 @@ class Metric(NamedTuple):
         numbers = {"count": "a whole number", "share": 'a percentage like "99.9%"'}
         return numbers.get(self.unit) or UNITS[self.unit].wanted
 
-    # Up to release 0.13.0, a figure had a label for each output. Programs may still read them.
+    # The next three properties remain for programs that were written for release 0.13.0 or older.
 
     @property
     def short(self) -> str:
@@ -518,8 +519,8 @@ LOAD_FIGURES: Final = (LOAD_THROUGHPUT, *LOAD_PERCENTILES.values())
 WHOLE_RUN_RATES: Final = (
     *("offered_rate", "sent_rate", "final_rate", "main_offered_rate", "main_final_rate"),
 )
-"""The rates that printed comparisons leave out if they show ``load_throughput``. Their periods
-include other business, or a latency, so they understate a load that was served in full."""
+"""The rates that printed comparisons leave out if they show ``load_throughput``. They are averaged
+over more than the steady load's own period, so even a fully served load would look too low."""
 OVERNIGHT: Final = "overnight_credit"
 ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")

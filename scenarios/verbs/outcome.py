@@ -1,9 +1,9 @@
-"""Judges from a verb's receipts whether its business happened, and what a failure has left.
+"""Decides from its receipts whether a scenario's action succeeded, and what a failure left behind.
 
 A *verb* is one action in a scenario, which may take several transactions: a sale is proposed,
 accepted and settled. A *receipt* is the ledger's result of one of them. If a verb fails half-way,
-its *clean-up* transactions try to undo it, and what stays on the ledger is its *remainder*. A
-delivery of new debt *lapses* if the settlement succeeds but leaves that buyer out.
+its *clean-up* transactions try to undo it, and what stays on the ledger is its *remainder*. An
+auction or offer can settle successfully and yet leave out one buyer, whose delivery then *lapses*.
 """
 
 from __future__ import annotations
@@ -25,9 +25,10 @@ from scenarios.verbs.register import REGISTERED_TYPES
 from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
-"""The transactions that are accepted even if they deliver nothing."""
-_OF_SALES: Final = types_of("trade", "auction", "bid", "offer", "order")
+"""The transaction types that succeed even if they deliver nothing to some buyers."""
+_SALE_TYPES: Final = types_of("trade", "auction", "bid", "offer", "order")
 _DEAL_ENDED: Final = (E_DEADLINE, E_LATE, E_STATE)
+"""The codes with which the ledger refuses a step because its trade, auction or offer is over."""
 
 
 class Remainder(Enum):
@@ -51,8 +52,8 @@ _LEAVES: Final = {
 
 
 class Stop(msgspec.Struct, frozen=True):
-    """The end of a verb that no receipt explains: its deadline, a reference that is taken, or a
-    party whose onboarding has failed."""
+    """Where and why a verb was given up without a refusal by the ledger. For example, its deadline
+    passed, its reference (idempotency key) was in use, or its party was never registered."""
 
     position: int
     """The index, among the verb's transactions, of the one that was given up."""
@@ -75,12 +76,14 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     """The effect of ``admit``, ``expel`` or ``revoke`` on the party's place in the validator set;
     None until that is in force."""
     delivered: int | None = None
-    """The minor units that the buyer got, if other orders took a share of an issue."""
+    """The minor units that the buyer got, if it had to share an issue with other orders."""
     leftovers: tuple[Leftover, ...] = ()
+    """The holdings that a ``move`` (a change of custodian) has left in the old accounts."""
     changes: tuple[Body, ...] = ()
     """The changes of parties and licences that a failed verb has made. Nothing can undo them."""
     is_given_up: bool = False
-    """Whether a refused sale then waited until its deadline. Scenarios may expect either code."""
+    """Whether a sale was refused and then reached its deadline. ``code`` is that of the refusal,
+    but a scenario may also expect E_DEADLINE."""
 
     @property
     def ok(self) -> bool:
@@ -88,7 +91,7 @@ class VerbOutcome(msgspec.Struct, frozen=True):
 
     @property
     def detail(self) -> str:
-        """The ledger's detail of a refusal; for a repetition, that of the first."""
+        """The ledger's explanation of a refusal; for a duplicate, that of the original."""
         if self.receipt is None:
             return ""
         return (first_result(self.receipt.detail) or self.receipt).detail
@@ -101,10 +104,12 @@ def judge(
     skipped: Container[int] = (),
     purchase: Purchase | None = None,
 ) -> VerbOutcome:
-    """The outcome of a verb, given the receipt, or None, of each of its transactions in order, and
-    the receipts of its clean-up. The first transaction that has not succeeded decides it.
-    ``skipped`` are the positions of the transactions that were needless. An issue of debt
-    succeeds only if it has delivered its whole ``purchase``."""
+    """Determine a verb's outcome, which its first unsuccessful transaction decides.
+
+    ``receipts`` has one entry for each transaction, None if it has no result. ``skipped`` are the
+    positions of those that turned out to be unnecessary. An issue of debt succeeds only if the
+    buyer has received the whole ``purchase``.
+    """
     position, code = len(receipts) - 1, OK
     for index, receipt in enumerate(receipts):
         if index in skipped:
@@ -114,13 +119,13 @@ def judge(
             break
     last = receipts[-1]
     if last and last.code == E_DUP and (first := first_result(last.detail)):
-        code = first.code  # The ledger repeats the result of the reference.
+        code = first.code  # The verb was sent before under this reference; use that result.
     if code == OK:
         return VerbOutcome(OK, position, receipts[position])
     remainder = _remainder([*filter(None, receipts), *clean_up])
     is_paused = bool(remainder and clean_up and clean_up[-1].code == E_PAUSED)
-    # The transaction that was given up may still have got a result afterwards. Only in a `move`,
-    # whose customers proceed independently, can another one have been refused before it.
+    # If the verb was given up, that decides, even if a result arrived later. The exception is an
+    # earlier refusal, which can happen in a `move`, because its customers proceed independently.
     if stop and not (code and position < stop.position):
         refused = receipts[stop.position]
         if stop.code == E_DEADLINE and refused and refuses_sale(refused.type, refused.code):
@@ -137,7 +142,7 @@ def judge(
 
 def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
     """Complete the outcome of a verb that changes the validator set. Its receipt only promises the
-    change; ``seat`` says what came of it."""
+    change; ``seat`` says what came of it. "unused" means that the new validator never caught up."""
     if not outcome.ok:  # A failed verb keeps its code.
         return replace(outcome, seat=seat)
     if seat == "unused":
@@ -170,15 +175,14 @@ def with_changes(
 
 
 def is_harmless(type_: str, code: str) -> bool:
-    """Whether a verb goes on after this refusal. It does if a commodity's price was refused because
-    the day has one already, or is over. The ledger then values the mint at its latest price, or
-    refuses it if a cap needs a price."""
+    """Whether a verb goes on despite this refusal. That is so if it tried to fix a commodity's
+    price for a day that has one already or is over; the verb then uses the latest price."""
     return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
 
 
 def refuses_sale(type_: str, code: str) -> bool:
-    """Whether a code refuses a step of a sale for a reason other than the end of its deal."""
-    return type_ in _OF_SALES and code.startswith("E_") and code not in _DEAL_ENDED
+    """Whether a step of a sale was refused although its trade, auction or offer was still open."""
+    return type_ in _SALE_TYPES and code.startswith("E_") and code not in _DEAL_ENDED
 
 
 def shows_trade_ended(type_: str, code: str) -> bool:
@@ -197,11 +201,12 @@ def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
     if _delivered(receipt, purchase) == purchase.amount:
         return OK
     lapses = lapse_codes(receipt.data)
-    # The securities account pays if the run has used the purchase's fallback.
+    # Look up both accounts, because the securities account may have paid in the other's place.
     if lapsed := lapses.get(purchase.cash_account) or lapses.get(purchase.securities_account):
         return lapsed
     if receipt.minted:  # The buyer's firm has sent other orders, so all were scaled down.
         return E_AMOUNT
+    # Otherwise use the code that the receipt notes for a bid, if any.
     return next((code for name, code in receipt.data if name.startswith("bid.")), "")
 
 
@@ -212,6 +217,7 @@ def _delivered(settlement: Receipt, purchase: Purchase) -> int:
 
 
 def _remainder(receipts: Sequence[Receipt]) -> Remainder | None:
+    """What the successful transactions among ``receipts`` have left unfinished on the ledger."""
     remainder = None
     for receipt in receipts:
         if shows_trade_ended(receipt.type, receipt.code):

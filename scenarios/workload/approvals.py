@@ -36,7 +36,7 @@ class Approving(Table, frozen=True, kw_only=True):
 def approved(
     transaction: Transaction, sender: str, approving: Approving, context: Context, place: int = 0
 ) -> Transaction:
-    """Add signed approvals to a transaction; ``place`` makes the default nonce unique."""
+    """Add signed approvals to a transaction. ``place`` is its index within its workload."""
     nonce = approving.nonce
     if nonce is None:
         # Unique for each workload and step, and far above the small nonces that users write.

@@ -75,7 +75,8 @@ class Report(msgspec.Struct, frozen=True):
 
 
 def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
-    """The reports due: large cash (CTR) first, then suspicious (STR). Raises ``Refused``."""
+    """List the reports that firms must file: CTRs first, then STRs. Raises ``Refused`` if the run
+    lacks the currency that ``settings`` names."""
     currency = settings.currency or genesis.currency
     if currency not in genesis.currencies:
         raise Refused(f"the run has no {currency}, only {', '.join(genesis.currencies)}")
@@ -83,7 +84,7 @@ def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
         return []
     places = decimals(currency, genesis)
     threshold = settings.threshold_in(currency).scaleb(places)
-    new = partial(Report, currency=currency, decimals=places, settings=settings)
+    new_report = partial(Report, currency=currency, decimals=places, settings=settings)
     clients = _Clients(genesis)
     balances = Counter(_cash(chain.opening().items(), currency))
     # By (account, day): a draft STR with the cash transactions that are too small for a CTR.
@@ -98,11 +99,12 @@ def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
         account = str(entry.body["account"])
         client, balance = clients.of(account), balances[account]
         if minor_units(entry) >= threshold:
-            due.append(new(client, "CTR", entry.day, (entry,), balance))
+            due.append(new_report(client, "CTR", entry.day, (entry,), balance))
         else:
             before = below_threshold.get((account, entry.day))
-            entries = (*(before.entries if before else ()), entry)
-            below_threshold[account, entry.day] = new(client, "STR", entry.day, entries, balance)
+            so_far = (*(before.entries if before else ()), entry)
+            draft = new_report(client, "STR", entry.day, so_far, balance)
+            below_threshold[account, entry.day] = draft
     for report in below_threshold.values():
         if len(report.entries) > 1 and sum(map(minor_units, report.entries)) >= threshold:
             due.append(report)
@@ -127,7 +129,8 @@ def minor_units(entry: ChainEntry) -> int:
 
 
 def _cash(amounts: Iterable[tuple[tuple[str, str, str], int]], currency: str) -> dict[str, int]:
-    """The cash in minor units by account, summed over all partitions."""
+    """Sum the amounts of ``currency`` by account. The keys of ``amounts`` are (account, asset,
+    partition), where a partition is a part of a balance, such as "free" or "frozen"."""
     totals: Counter[str] = Counter()
     for (account, asset, _), amount in amounts:
         if asset == currency:
@@ -176,12 +179,10 @@ class _Clients:
         )
 
 
-def write_reports(
-    found: list[Report], folder: Path, as_xml: Callable[[Report], bytes]
-) -> list[Path]:
+def write_reports(due: list[Report], folder: Path, as_xml: Callable[[Report], bytes]) -> list[Path]:
     """Write each goAML report into its firm's folder, with mode 0600. Raises ``OSError``."""
     written = []
-    for report in found:
+    for report in due:
         store = folder / quote(report.client.firm, safe="")  # a party may be called "a/../b"
         store.mkdir(parents=True, exist_ok=True, mode=0o700)
         path = store / report.name

@@ -31,22 +31,23 @@ class PendingWork:
         context = cluster.context
         self._cluster: Final = cluster
         self._byzantine: dict[Digest, Signed | None] = {}
-        """The first sending of each Byzantine request, valid or not; None once it is executed."""
+        """The record of each Byzantine client's request when first sent, valid or not, by digest.
+        The value becomes None once the request is executed."""
         self._served_us: dict[NodeId, int] = {}
         """When a request of each Byzantine client was last executed."""
         parties = () if context.genesis is None else context.genesis.parties
         self._keys: Final = {party.id: party.public_key for party in parties}
-        """Each party's public key at genesis, which is the only key that its Byzantine client
-        has."""
+        """Each party's public key at genesis. A Byzantine client can sign only with that key."""
         self._validators: Final = context.committee.ids
         self._locked_out: dict[NodeId, bool] = {}
         """For each client, whether a KEY_RECOVER transaction has replaced its key from genesis."""
         self._accepted: dict[NodeId, Sequence] = {}
-        """The highest slot for which a validator accepted requests in its view."""
+        """For each validator, the highest non-empty proposal that it accepted in this view."""
         self._changing = False
         """Whether a change of the validator set has been ordered, and the epoch has not ended."""
         self._may_recur = False
-        """Whether a refused request left its number unused, so a late copy may still execute."""
+        """Whether the ledger has refused a request without using up its number. A late copy of
+        that request may then still be waiting at a validator."""
         self._senders: set[NodeId] = set()
         """The Byzantine clients that have sent a request."""
 
@@ -91,22 +92,22 @@ class PendingWork:
     def waits(self, node: NodeId, until_us: int, *, served: bool) -> bool:
         """Whether a validator has unfinished work that arrived by ``until_us``.
 
-        ``served`` says that the primary is known to work. Byzantine requests that it has left out
-        are then taken to be invalid, and don't count.
+        ``served`` means that the primary is known to be ordering requests. If it has left out a
+        Byzantine client's request, that request is then assumed to be invalid, and doesn't count.
         """
         height = self._cluster.validators[node].height
         oldest_us = self._cluster.requests.unordered_since()
         return (
             self._changing
-            or height < self._cluster.top
+            or height < self._cluster.top  # it is behind the highest executed block
             or self._accepted.get(node, 0) > height
             or (oldest_us is not None and oldest_us <= until_us)
             or (not served and (self._may_recur or any(self._waiting(until_us))))
         )
 
     def has_backlog(self, since_us: int) -> bool:
-        """Whether a Byzantine client has a request pending since ``since_us`` while others of its
-        requests executed. That can make a backup time out a primary that is merely busy."""
+        """Whether a Byzantine client has a queue: one of its requests has waited since ``since_us``
+        while others were executed. A backup may then time out a primary that is merely busy."""
         return any(self._served_us.get(client, -1) > since_us for client in self._waiting(since_us))
 
     def _waiting(self, until_us: int) -> Iterator[NodeId]:

@@ -33,12 +33,13 @@ class RoundRules(Rules):
         self._prepared: tuple[Sequence, int] = (0, 0)
         """The highest height that any validator has prepared, and when the first one did."""
         self._accepted: Final[dict[NodeId, Reached]] = {}
+        """Each validator's record of accepting the proposal that it has yet to commit."""
         self._timed: Final[dict[NodeId, tuple[Reached, Reached]]] = {}
-        """Each validator's records of accepting and of deciding the last block whose duration it
-        certainly measured."""
+        """For each validator, the records (accepted, committed) of its last measured block. The
+        time between them is the duration from which the validator derives its time-out."""
 
     def listen(self, recorder: Recorder) -> None:
-        if self._context.lossless:
+        if self._context.lossless:  # the trace has all records
             steps = ("pre-prepare-accepted", "prepared", "committed", "view-change-started")
             recorder.subscribe(Reached, self._on_step, steps)
             recorder.subscribe(Sent, self._on_request, (Request.TYPE,))
@@ -52,8 +53,8 @@ class RoundRules(Rules):
     def _on_step(self, record: Reached) -> None:
         """Record when each validator accepts and commits a block, to measure the block's duration.
 
-        A block is measured only if the proposal was accepted before any validator had prepared it,
-        because only then did its COMMITs certainly arrive after the proposal.
+        A block counts only if the validator accepted it before any validator had prepared it.
+        Otherwise COMMITs may have come before the proposal, which spoils the measurement.
         """
         if record.event == "prepared":
             if record.sequence > self._prepared[0]:
@@ -85,9 +86,8 @@ class RoundRules(Rules):
             return
         base_us, interval_us = parameters.request_timeout_us, parameters.block_interval_us
         took_us = decided.at_us - accepted.at_us
-        # Rule 10 allows for a block interval and ``STEPS`` times the last block's duration. One
-        # block at most doubles the time-out, so the lower limit is capped at twice the configured
-        # one.
+        # By rule 10, the time-out is a block interval plus ``STEPS`` times the last block's
+        # duration. One block can at most double it, so demand no more than twice the base.
         needed_us = interval_us + STEPS * took_us
         low_us = interval_us + max(base_us, min(needed_us - STEPS * error_us, 2 * base_us))
         high_us = interval_us + max(base_us, needed_us + STEPS * error_us)
@@ -110,8 +110,9 @@ class RoundRules(Rules):
         state = cluster.validators.get(node)
         if state is None or not state.view or node not in self._context.honest:
             return
-        # A message of the previous round can leave together with the record of the round change,
-        # or after a pause. After a restart, the round is unknown until it changes.
+        # Judge only messages that were certainly sent in the known round. One from the previous
+        # round can leave at the moment of the round change, or after a pause. After a restart, the
+        # round is unknown until it changes.
         if not cluster.connectivity.since_us(node) < state.view_us < record.at_us:
             return
         # After the last block of an epoch, a validator keeps the old members until it enters the

@@ -46,10 +46,12 @@ class Coupons(MoneyProperty):
                 self.shown(minor, series.currency) for minor in (debit, credited.total())
             )
             yield Text("debits the issuer by {} and pays {}", taken, given)
+        # Work out which holders were paid. Withheld tax goes to an account that isn't one of them.
         if series.tax:
             withheld = sum(income.tax for income in step.income)
             credited -= Counter({series.tax.account: withheld})
-        # Several holdings may share a cash account, so attribute each credit to its holding.
+        # A holder's coupon may go to a cash account that it shares with others. Move each such
+        # credit back to the securities account (``payee``) that earned it.
         for income in step.income:
             free = min(credited[income.credited], income.gross - income.tax - income.retained)
             credited[income.credited] -= free

@@ -28,6 +28,7 @@ DESCRIPTIONS: Final = {
     "early": Text("messages of one sender for the next epoch"),
     "slots": Text("slots"),
 }
+"""The wording for each buffer whose peak size a validator reports in ``NodeStatus.held``."""
 
 
 class BoundedMemory(Check):
@@ -45,22 +46,25 @@ class BoundedMemory(Check):
         self._fullest = 0
         """The highest use of any buffer, in per cent of its capacity."""
         self._validators = 0
-        self._occasions: Final = Counter[tuple[NodeId, str]]()
+        """The number of honest validators that buffered any message."""
+        self._event_counts: Final = Counter[tuple[NodeId, str]]()
         self._reported: Final[set[tuple[NodeId, str]]] = set()
 
     def on_record(self, record: Record) -> None:
         event, height = (record.event, record.sequence) if type(record) is Reached else ("", 0)
-        count = self._occasions[record.node, event] = self._occasions[record.node, event] + 1
+        count = self._event_counts[record.node, event] = self._event_counts[record.node, event] + 1
         if count.bit_count() == 1:  # inspect a node only at the 1st, 2nd, 4th, 8th, ... such event
             self._inspect(record.at_us, record.node, height, pruned=event == STABLE)
 
     def _inspect(self, at_us: int, id_: NodeId, height: Sequence, *, pruned: bool = False) -> None:
+        """Report each oversized container of a node, once. ``pruned`` says that a checkpoint has
+        just become stable, so that entries for older blocks must be gone too."""
         context = self.context
         if id_ in context.honest or id_ in context.clients:
-            for what in excesses(context.node_of(id_), context.parameters.limits, pruned=pruned):
-                if (id_, what) not in self._reported:
-                    self._reported.add((id_, what))
-                    self.fail(at_us, id_, height, what)
+            for excess in excesses(context.node_of(id_), context.parameters.limits, pruned=pruned):
+                if (id_, excess) not in self._reported:
+                    self._reported.add((id_, excess))
+                    self.fail(at_us, id_, height, excess)
 
     def at_end(self, end: RunEnd) -> None:
         window, future = self.context.parameters.window, profile_of(self.context).buffered

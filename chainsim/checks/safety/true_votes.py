@@ -21,10 +21,12 @@ from consensus.types import NodeId, Sequence
 class TrueVotes(Check):
     """Checks that each honest COMMIT in an executed block's certificate was sent by its signer.
 
-    Exempt are the executing validator's own vote, which may still await an fsync, and signers that
-    have crashed, possibly between writing and sending. A lone member has no peer to send to: it
-    casts its vote by executing the block, and others get the vote in the certificate. A modified
-    protocol may delay a vote, which can then reach them in the same way (``held_votes``).
+    A vote can rightly be in a certificate without having been sent, so these cases pass:
+
+    - The executing validator's own vote, which may still be waiting for an fsync.
+    - The vote of a signer that has crashed, perhaps between writing and sending it.
+    - The vote of a sole validator, which has no peer to send it to.
+    - A vote that a user's variant of the protocol is holding back (see ``held_votes``).
     """
 
     name = "true-votes"
@@ -37,18 +39,20 @@ class TrueVotes(Check):
         protocol = context.protocol
         self._vote: Final = protocol.votes[-1].TYPE
         self.names = (self._vote,)
-        if len(protocol.votes) == 1 and protocol.proposal_votes:  # a leader sends itself no vote
+        # With only one round of votes, the leader's proposal may count as its vote.
+        if len(protocol.votes) == 1 and protocol.proposal_votes:
             self.names = protocol.agreement
         self._sent: dict[tuple[NodeId, int, int, int, bytes], None] = {}
         """The votes that honest validators sent, as (signer, epoch, view, sequence, digest)."""
         self._crashed: dict[NodeId, None] = {}
         self._votes = 0
         self._agreed: Sequence = 0
-        """The height of the last empty block that the simulator decided without simulating
-        votes."""
+        """The height of the last empty block whose votes the simulator skipped to save time."""
         self._unsimulated = 0
         self._forgotten: Sequence = 0
+        """The height up to which ``_sent`` has been pruned."""
         self._quorums: Final = profile_of(context).quorums(self)
+        """The protocol's own checks that no step is taken before a quorum could have voted."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)

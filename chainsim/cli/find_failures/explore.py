@@ -159,15 +159,15 @@ def command(
             attackers=",".join(attackers) if attackers else None,
             **plan_fields,
         )
-        # Each row of varied settings gets its own sweep; a point is the row as PATH=VALUE texts.
-        points = [list(map("=".join, row.items())) for row in rows]
-        bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
+        # ``--vary`` gives one row of settings for each sweep. Write each as PATH=VALUE overrides.
+        varied = [list(map("=".join, row.items())) for row in rows]
+        bases = [load(scenario, (*overrides, *texts), to_run=True) for texts in varied]
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]
         names = [
-            ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *point))
-            for point in points
+            ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *texts))
+            for texts in varied
         ]
         suites.extend(map(xml.of_sweep, names, reports))
         for name in names[len(reports) :]:
@@ -176,14 +176,14 @@ def command(
     return decisive(ExitCode(report.exit_code) for report in reports)
 
 
-def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> None:
+def _show(reports: list[SweepReport], jobs: list[Job], *, as_json: bool) -> None:
     if as_json:
         output.write_json({"sweeps": reports})
         return
     from chainsim.explore.sweep.terminal import render
 
     # The report suggests commands, which need ``--exec`` for an external protocol.
-    flags = [flag(job.base.consensus.protocol) for job in plans]
+    flags = [flag(job.base.consensus.protocol) for job in jobs]
     context = click.get_current_context(silent=True)
     arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
     output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)

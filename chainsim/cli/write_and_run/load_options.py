@@ -26,7 +26,7 @@ from scenarios.values.units import show_duration
 
 RANGE: Final = ".."
 LONG_RUN: Final = 10_000
-"""A load of at least this many transactions is announced; it takes about ten seconds."""
+"""The number of transactions from which the user is told of the load's size; about ten seconds."""
 _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
 _MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9])")
@@ -36,16 +36,17 @@ _MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9]
 def applied(
     request: Request, rate: str | None, duration: str | None, sizes: Sequence[str]
 ) -> Request:
-    """The request with the two options among its overrides. Several rates, or a range, also become
-    the last varied setting. ``sizes`` are those of ``--validators``. Raises ``Refused``."""
+    """Add ``--rate`` and ``--duration`` to the overrides of a run request. Several rates, or a
+    range, are also added to its varied settings. ``sizes`` has the values of ``--validators``.
+    Raises ``Refused``."""
     if rate is None and duration is None:
         return request
     values, separator = _rates(rate)
     has_faults = any(parse_setting(text).path == FAULT for text in request.overrides)
     if duration is None and separator == RANGE and not has_faults:
-        duration = show_duration(MIN_US)  # the search lengthens the loads that it can't judge
+        duration = show_duration(MIN_US)  # start short; the search lengthens runs when it must
     rest = request.overrides if duration is None else (f"{DURATION}={duration}", *request.overrides)
-    # The options come first, so that an expectation from --set stays in force.
+    # Later overrides win, so put these two first: they must not undo the user's own --set.
     choices = [(f"{RATE}={value}", *rest) for value in values] or [rest]
     request = replace(request, overrides=choices[0], tests_load=True)
     if len(values) < 2:
@@ -55,7 +56,7 @@ def applied(
             f"{RATE} {rate} searches for the highest rate that meets a limit: "
             'add --limit "p99 < 1s", or list the rates with commas'
         )
-    if request.resizes:  # a fault may name one of the added validators
+    if request.resizes:  # apply a size first, because a fault may name a validator that it adds
         choices = [with_options(overrides, sizes[:1], ()) for overrides in choices]
     # Load the scenario with each rate, to validate them all and to find the index of the workload.
     scenarios = [load(request.sources[0], overrides, request.seed) for overrides in choices]

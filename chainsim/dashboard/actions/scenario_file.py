@@ -42,18 +42,19 @@ def save_as(run: LiveRun, path: Path) -> None:
 
 
 def promise(run: LiveRun) -> str:
-    """Says how closely the saved file repeats this run, as the end of "run FILE ..."."""
-    if run.REAL:
+    """Says how closely the saved file repeats this run, in words that complete "run FILE ..."."""
+    if run.REAL:  # real processes, whose timing can't be repeated
         return "has the same faults"
     if run.result is not None and run.result.ended != "interrupted":
         return "gives the same digest"
-    # A digest covers the end of its run, which the user may never play.
+    # The run is unfinished, so it has no final digest with which to compare.
     return "repeats these blocks"
 
 
 def _file_text(run: LiveRun) -> str:
     scenario = run.scenario
-    if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
+    # If only a part of the run is saved, the expectations for the whole run must not fail it.
+    if run.saved_end_us is not None:
         scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
     return _header(run) + resolved_toml(scenario)
 

@@ -2,8 +2,8 @@
 
 Each ``*_of`` function reads a ``Scene``, the data of one frame, and returns plain values.
 ``sentences/`` and ``panels/tiles.py`` only put them into words. A *member* is a validator of the
-current validator set, and a *trouble* is a time in which one is down, cut off or otherwise
-impaired.
+current validator set, and a *trouble* is a period in which a member is down, cut off or otherwise
+impaired. ``scene.margin`` says how many more failures would halt the network.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ RECENT_US: Final = 2_000_000
 
 
 class Health(Enum):
-    """The verdict on the present. A degraded network serves, but not all is well with it."""
+    """The network's present state. A degraded network still serves requests."""
 
     STARTING = auto()
     """The validators are booting."""
@@ -59,26 +59,27 @@ class Network(NamedTuple):
 
 
 class Quorum(NamedTuple):
-    """The votes that can be relied on, and those that a block needs."""
+    """The number of validators whose votes can be relied on, and the number that a block needs."""
 
     voting: int
     needed: int
     spare: int
     """The number of further failures that leave a working quorum; negative if there is none."""
     has_unreliable: bool
-    """Whether Byzantine or diverged validators vote too, which ``voting`` leaves out."""
+    """Whether Byzantine validators, or ones with a wrong state, vote too; ``voting`` omits them."""
     lacks_leader: bool
-    """Whether no validator that may lead is able to, as when the only one hears nothing."""
+    """Whether none of the validators that are allowed to lead is able to."""
 
 
 class Safety(NamedTuple):
     """The findings that put money in doubt."""
 
     is_safe: bool
-    """False after a fork, if the books are wrong, or if a rule of safety or money was violated."""
+    """False after a fork, if the balances don't add up, or if a check of safety or money failed."""
     short: list[Token]
-    """The tokens whose vault has reported less than they need."""
+    """The commodity tokens, such as gold, whose vault has reported too little stock."""
     halted: list[Token]
+    """The tokens that an authority has halted."""
 
 
 class Speed(NamedTuple):
@@ -92,7 +93,8 @@ class Speed(NamedTuple):
 
 
 def network_of(scene: Scene) -> Network:
-    """Judges the present. A degraded network has the time of its oldest present cause."""
+    """Judges the network's health. If it is degraded, it has been so since the oldest of the causes
+    that still apply."""
     if scene.fork:
         return Network(Health.FORKED, scene.fork.at_us)
     if not scene.service.periods:
@@ -138,8 +140,8 @@ def _recovered_us(scene: Scene) -> int:
 
 
 def quorum_of(scene: Scene) -> Quorum:
-    """Counts the votes. Under PBFT, a validator that asks for a new leader alone votes again only
-    after the next view change. So fewer failures may pause the network than would halt it."""
+    """Counts the reliable votes. A PBFT validator that has asked for a view change ``alone`` isn't
+    counted, because it votes again only after the others have changed view too."""
     margin, alone = scene.margin, len(scene.alone)
     has_unreliable = any(
         (node.byzantine or node.diverged) and node.id not in scene.absent for node in scene.voting
@@ -154,7 +156,7 @@ def quorum_of(scene: Scene) -> Quorum:
     lacks_leader = margin.lacks_leader or "no-leader" in states
     if margin.halted or lacks_leader or voting < margin.quorum:
         spare = -1
-    # The margin of a halted network counts Byzantine votes too, unless they would make a quorum.
+    # In a halted network, mention unreliable votes only if a quorum could form with them.
     if margin.halted:
         has_unreliable = margin.needs_byzantine and not lacks_leader
     return Quorum(voting, margin.quorum, spare, has_unreliable, lacks_leader)
@@ -176,7 +178,7 @@ def safety_of(scene: Scene) -> Safety:
 def backed_ppm(token: Token) -> int | None:
     """The share of a token that its vault's stock backs, in parts per million; None unless the
     vault has reported a shortfall."""
-    if token.refused_backing:
+    if token.refused_backing:  # the vault's last report, which the ledger refused as too low
         return token.refused_backing.backed_ppm
     return token.backing.backed_ppm if token.backing and token.backing.is_short else None
 

@@ -153,7 +153,7 @@ class Labels:
                 return value.epoch
             case Environment():
                 return None  # constant, apart from the pool
-        # An object can report which parts of it affect the replica's behaviour.
+        # With a method ``decisive``, an object lists just those parts that affect behaviour.
         if hasattr(value, "decisive"):
             return tuple(self.of(item) for item in value.decisive(self._votes))
         if isinstance(value, msgspec.Struct):

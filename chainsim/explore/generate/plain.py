@@ -36,10 +36,10 @@ from scenarios.workload.requests import Requests
 BLOCK_SIZES: Final = (1, 64, 64, 64)
 """Maximum requests per block. Large blocks clear a backlog quickly."""
 LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
-"""The Byzantine behaviours that are preferred if the protocol and the fault model allow them,
-weighted by repetition. ``ALTER`` changes the contents of messages."""
+"""The Byzantine behaviours to prefer, if allowed; repetition is weight. ``ALTER`` changes the
+contents of messages, and "twins" runs two copies of a validator with one key."""
 FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
-"""CPU costs of zero, because a fault can't stop a message that is waiting for the CPU."""
+"""CPU costs of zero. Otherwise messages would queue for the CPU, where faults can't drop them."""
 RECOVERY: Final = 64
 """The number of time-outs from a run's last request to its end. While requests are open, the run
 goes on beyond that, until the liveness check has a verdict."""
@@ -48,8 +48,11 @@ goes on beyond that, until the liveness check has a verdict."""
 def plain_cluster(
     base: Scenario, model: FaultModel, seed: int, stream: Stream, rates: tuple[int, ...]
 ) -> Scenario:
-    """Return the cluster of ``base`` with no faults and a stub workload for the caller to extend.
-    Its rate is one of ``rates``, in requests per two time-outs. Raises ``CantDraw``."""
+    """Return ``base`` without faults, and with a placeholder workload of plain requests.
+
+    The workload's rate is drawn from ``rates``, in requests per two time-outs; the caller sets its
+    length. ``model`` says what the search may vary. Raises ``CantDraw`` if ``base`` is unsuitable.
+    """
     if base.faults:
         raise CantDraw("it replaces a scenario's workload and faults; remove its own faults")
     if model.sizes:  # prefer small sizes, which have fewer different quorums to try
@@ -78,7 +81,7 @@ def plain_cluster(
 
 
 def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> list[Fault]:
-    """Draw the faults that last for the whole run: Byzantine validators, and disks that tear."""
+    """Draw the faults that last for the whole run: Byzantine validators, and torn disk writes."""
     cast, kinds = cast_of(scenario), drawn_kinds(model)
     faults: list[Fault] = []
     known = possible(behaviours_of(model), cast.protocol)
@@ -89,7 +92,7 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
         for id_ in stream.sample(cast.ids, budget):
             liked = [name for name in LIKED if name in known]
             faults.append(ByzantineFault(node=id_, behaviour=(name := stream.pick(liked or known))))
-            # The validator then mostly falls silent; ``until_last_request`` sets the time.
+            # In 3 of 4 cases it later falls silent; ``until_last_request`` sets the time.
             if name == ALTER and "silent" in known and stream.chance(PPM * 3 // 4):
                 faults.append(ByzantineFault(node=id_, behaviour="silent", at=1))
     if "torn-write" in kinds and stream.chance(PPM // 4):
@@ -98,8 +101,11 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
 
 
 def until_last_request(fault: Fault, stop_us: int) -> Fault:
-    """End a fault that alters messages at ``stop_us``, by the last request, so that the run can
-    finish. Any other timed Byzantine fault (the validator's silence) starts then."""
+    """Set the timing of a fault from ``lasting_faults``, given the time of the last request.
+
+    A validator stops altering messages at ``stop_us``, so that the run can finish. If it is also
+    to fall silent, it does so at that time.
+    """
     if not isinstance(fault, ByzantineFault):
         return fault
     if fault.behaviour == ALTER:

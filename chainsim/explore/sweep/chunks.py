@@ -23,7 +23,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.explore.sweep.outcome import Outcome, in_sweep
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.recorded_failures import rejudged
+from chainsim.explore.sweep.recorded_failures import rejudge
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
@@ -181,7 +181,7 @@ def _run(
             # Keep the whole scenario, because a later release may draw other faults for the seed.
             outcome = in_sweep(outcome, seed, scenario)
         if seed in earlier_failures:
-            outcome = rejudged(job, earlier_failures[seed], outcome)
+            outcome = rejudge(job, earlier_failures[seed], outcome)
         outcomes.append(outcome)
         if job.stop_on_failure and job.counted(outcome).found:
             break

@@ -1,14 +1,12 @@
-"""Judges the failures in a journal again, when ``chainsim explore --resume`` continues its search.
+"""Decides whether recorded failures still fail when ``chainsim explore --resume`` goes on.
 
-The journal is the file of finished seeds. A seed's *draw* is the scenario that it generates.
+The search (a *sweep*) generates a scenario from each seed, and records the outcome in a *journal*.
+After a fix, it isn't enough that a failed seed now passes: the seed may generate a different
+scenario, because the release has changed or because faults are aimed at what the protocol does.
 
-A seed doesn't identify a failure: another release draws other faults for it, and some strategies
-aim their faults at what the protocol does. So a recorded failure is dropped only if its own
-scenario passes. If that scenario can't be rebuilt, the failure stands, and ``recorded_by`` says so.
-
-The journal therefore has the scenario of every failure. A failing seed that runs again makes its
-present draw, so that a resumed sweep equals an uninterrupted one. Unless the same version thus
-repeats the failure, the recorded scenario runs too, and decides whether the failure remains.
+So the journal also stores each failure's scenario, and a failure is dropped only if that scenario
+passes. If it can't be loaded any more, the failure stands, marked with the release that recorded it
+(``recorded_by``).
 """
 
 from __future__ import annotations
@@ -31,19 +29,24 @@ from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_header
 from scenarios.schema import Scenario
 
 
-def rejudged(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
-    """The outcome of a seed that has failed before. ``drawn`` is that of its present draw."""
+def rejudge(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
+    """Return the outcome of a seed whose failure is ``recorded`` in the journal.
+
+    ``drawn`` is the result of generating and running the seed afresh. If the same release has
+    failed in the same way again, that is the answer. Otherwise the recorded scenario is run too.
+    """
     fails_alike = drawn.fails_like(recorded.worst)
-    is_same_draw = recorded.recorded_by == __version__
-    if is_same_draw and fails_alike:
+    is_same_release = recorded.recorded_by == __version__
+    if is_same_release and fails_alike:
         return drawn
-    # A seed whose two executions differed under --twice has no scenario, and was just retested.
-    if is_same_draw and job.digests and not recorded.scenario:
+    # Under --twice, a seed fails if its two runs differ. No scenario is stored for that failure,
+    # and ``drawn`` has just tested it again.
+    if is_same_release and job.digests and not recorded.scenario:
         return drawn
-    failure = repeated(job, recorded)
+    failure = rerun_failure(job, recorded)
     if failure is None:
         return drawn
-    # An outcome has one scenario, so the recorded failure must not hide a worse one.
+    # An outcome can store only one scenario. If both runs fail, keep that of the worse failure.
     if drawn.found and SEVERITY[drawn.worst.kind] > SEVERITY[failure.worst.kind]:
         return replace(drawn, found=(*drawn.found, *failure.found))
     return replace(
@@ -57,23 +60,23 @@ def rejudged(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
     )
 
 
-def repeated(job: Job, recorded: Outcome) -> Outcome | None:
+def rerun_failure(job: Job, recorded: Outcome) -> Outcome | None:
     """Run the scenario of a recorded failure, and return its failure, or None if it passes.
 
-    Returns ``recorded`` itself if no run can disprove it. Raises ``Abandoned``.
+    Returns ``recorded`` itself if its scenario can't be run as it was. Raises ``Abandoned``.
     """
-    scenario = rebuilt(recorded.scenario, recorded.recorded_by)
+    scenario = load_recorded(recorded.scenario, recorded.recorded_by)
     if scenario is None:
         return recorded
     again = run_again(job, scenario, ledger_only=recorded.ledger_only)
     if again.found:
         return replace(again, seed=recorded.seed, scenario=resolved_toml(scenario))
-    # A pass disproves the failure only if this release repeats the runs of the recording one.
+    # A pass counts only if this release can reproduce the runs of the one that recorded it.
     return None if repeats_finds_of(recorded.recorded_by) else recorded
 
 
-def rebuilt(toml: str, release: str) -> Scenario | None:
-    """A recorded scenario, which behaves as in its ``release``; None if there is no valid one."""
+def load_recorded(toml: str, release: str) -> Scenario | None:
+    """Load a recorded scenario so that it behaves as in ``release``; None if that is impossible."""
     if not toml:
         return None
     try:
@@ -90,10 +93,10 @@ def run_again(job: Job, scenario: Scenario, *, ledger_only: bool) -> Outcome:
 
 
 def saved_scenario(runs: Path, job: Job, failure: Outcome) -> str:
-    """The TOML of the run folder in ``runs`` that shows a failure; empty if there is none.
+    """Find the scenario of a failure among the run folders in ``runs``; return its TOML, or "".
 
-    Up to release 0.16.0, a journal lacks the scenarios that follow from a seed. But the sweep saved
-    the first run of each group of failures.
+    Journals up to release 0.16.0 don't store generated scenarios. But the sweep saved a run folder
+    for the first failure of each kind, which has the scenario.
     """
     for folder in sorted(runs.glob(f"{glob.escape(job.base.name)}-{failure.seed}-*")):
         # Other sweeps and versions save runs of the same seed, so the violation must be the same.

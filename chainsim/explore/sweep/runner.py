@@ -36,7 +36,7 @@ from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.pools import OnDemand
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.recorded_failures import repeated
+from chainsim.explore.sweep.recorded_failures import rerun_failure
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
@@ -310,7 +310,7 @@ class _Dispatcher:
             failure: Outcome | None = recorded
             with suppress(Abandoned), grace():
                 checkpoint()
-                failure = repeated(self._job, recorded)
+                failure = rerun_failure(self._job, recorded)
             if failure is not None:
                 self._sweep.add_unreached(failure)
 

@@ -1,9 +1,11 @@
 """Lists what a sweep (one scenario under many seeds) did not test, for the report's caveats.
 
-*Coverage* counts the runs in which each named thing happened, such as ``fault:crash``,
+The sweep's *coverage* counts the runs in which each named thing happened, such as ``fault:crash``,
 ``attack:censor`` or ``tx:BID``. These functions compare it with what the sweep should have had, and
-give reasons where they can. A *claim* is a promise that a user's protocol makes to the checks, such
-as one vote per round. An *opaque* protocol is one whose messages chainsim can't read.
+give reasons where they can. ``job`` has the sweep's settings, and ``sweep`` its results.
+
+A *claim* is a promise that a user's protocol makes to the checks, such as one vote per round. An
+*opaque* protocol is one whose messages chainsim can't read. A *behaviour* is a Byzantine attack.
 """
 
 from __future__ import annotations
@@ -44,40 +46,41 @@ from scenarios.user_code.users_code import users_code
 from scenarios.workload.market.scope import drawn_kinds, excluded_features
 
 
-def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:
-    """The strategies that suit the protocol, and that no seed of a default sweep ran."""
-    if not STRATEGIES[job.strategy].mixes or found.unrecorded:
+def strategies_not_tried(job: Job, sweep: Sweep) -> tuple[str, ...]:
+    """The search strategies that suit the protocol but ran for no seed. Empty unless the sweep
+    mixes strategies, as it does by default, and has recorded which ones it used."""
+    if not STRATEGIES[job.strategy].mixes or sweep.unrecorded:
         return ()
-    return tuple(name for name in suitable(job.base) if not found.strategies[name])
+    return tuple(name for name in suitable(job.base) if not sweep.strategies[name])
 
 
-def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
-    """The kinds of claim that the protocol made in no run; empty if that is unknown, or if it can't
-    make claims, as only a ``Node`` and an external program can."""
-    if not declared(job.base).is_hosted or found.unrecorded or not found.deliveries:
+def never_claimed(job: Job, sweep: Sweep) -> tuple[str, ...]:
+    """The kinds of claim that the protocol made in no run. Empty if that is unknown, or if the
+    protocol is a built-in one or a variant of it, which makes no claims."""
+    if not declared(job.base).is_hosted or sweep.unrecorded or not sweep.deliveries:
         return ()
-    return tuple(rule for rule in RULES if not found.coverage[f"claim:{rule}"])
+    return tuple(rule for rule in RULES if not sweep.coverage[f"claim:{rule}"])
 
 
-def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
-    """Map each attack that a user would expect of the sweep, but didn't get, to the reason."""
-    missing = _not_made_on_protocol(job, found)
+def attacks_not_made(job: Job, sweep: Sweep) -> dict[str, str]:
+    """Map each attack that a user would expect, but that the sweep never made, to the reason."""
+    missing = _not_made_on_protocol(job, sweep)
     if not declared(job.base).has_disk:
         missing["restarts"] = "the protocol declares that it has no disk"
     for name, kind in users_code(job.base, job.model.behaviours).items():
-        if kind == "behaviour" and not found.coverage[ATTACK + name]:
+        if kind == "behaviour" and not sweep.coverage[ATTACK + name]:
             missing[name] = "it changed no message in any finished run"
     return missing
 
 
-def _not_made_on_protocol(job: Job, found: Sweep) -> dict[str, str]:
+def _not_made_on_protocol(job: Job, sweep: Sweep) -> dict[str, str]:
     """Map the attacks that couldn't be made on a user's own protocol to the reason."""
     if job.base.consensus.protocol in PROTOCOLS or not STRATEGIES[job.strategy].has_network:
         return {}
     protocol = swept(job.base, job.model)
-    missing = _lies_not_told(job, found) if protocol.fault_model == "byzantine" else {}
-    has_forged = any(name.startswith(MUTABLE) for name in found.coverage)
-    if has_forged and LEADER_ELECTED not in found.coverage and not found.schedules:
+    missing = _byzantine_gaps(job, sweep) if protocol.fault_model == "byzantine" else {}
+    has_forged = any(name.startswith(MUTABLE) for name in sweep.coverage)
+    if has_forged and LEADER_ELECTED not in sweep.coverage and not sweep.schedules:
         missing["a leader's rival proposals"] = "no node reported that it leads"
     why_no_changes = excluded_kinds(protocol).get("add-validator")
     if has_fixed_set(job.base):
@@ -90,8 +93,8 @@ def _not_made_on_protocol(job: Job, found: Sweep) -> dict[str, str]:
     return missing
 
 
-def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
-    """Map the kinds of Byzantine attack that a user's protocol was spared to the reason."""
+def _byzantine_gaps(job: Job, sweep: Sweep) -> dict[str, str]:
+    """Map the Byzantine attacks that were never made on a user's protocol to the reason."""
     protocol, n = declared(job.base), max(job.model.sizes, default=len(job.base.validators))
     if not max_byzantine(n, protocol.fault_bound):
         needed = protocol.fault_bound.fewest(1)
@@ -109,13 +112,13 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
     # The behaviour ``ALTER`` forges messages by changing their mutable fields. Find the kinds of
     # message that had such a field, and those that had none.
     mutable, immutable = (
-        {name.removeprefix(prefix) for name in found.coverage if name.startswith(prefix)}
+        {name.removeprefix(prefix) for name in sweep.coverage if name.startswith(prefix)}
         for prefix in (MUTABLE, IMMUTABLE)
     )
     if kinds := ", ".join(sorted(immutable - mutable)):
         attack = f"forged messages ({kinds})" if mutable else "forged messages"
         return {attack: "they have no mutable field"}
-    if mutable or found.resumed:  # an older journal doesn't say
+    if mutable or sweep.resumed:  # seeds from before a resumption may not have recorded this
         return {}
     return {"forged messages": f"no finished run had the behaviour {ALTER}"}
 
@@ -123,7 +126,7 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
 def not_drawn(job: Job) -> dict[str, str]:
     """Map the faults and options that the settings of this sweep rule out to the reason."""
     strategy = STRATEGIES[job.strategy]
-    if job.goal or not strategy.has_network:
+    if job.goal or not strategy.has_network:  # a search for the worst attack, or ledger-only runs
         return {}
     base, model, protocol = job.base, job.model, declared(job.base)
     missing = {}
@@ -157,14 +160,15 @@ def features_ruled_out(base: Scenario) -> tuple[str, ...]:
 
 def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
     """Return the expected events, faults, attacks, options and transactions that no run had."""
-    wanted = list(_wanted_steps(job, coverage))
+    wanted = list(_wanted_transactions(job, coverage))
     if STRATEGIES[job.strategy].has_network:
         wanted = [*_wanted_faults(job), *_wanted_attacks(job), *_wanted_options(job), *wanted]
     return tuple(name for name in wanted if not coverage.get(name))
 
 
-def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
-    """Yield the names of the transaction kinds and fields that a market should exercise."""
+def _wanted_transactions(job: Job, coverage: dict[str, int]) -> Iterator[str]:
+    """Yield the coverage names of the transaction types and optional fields that a market workload
+    should use. A type that never occurred is named in place of all its fields."""
     if has_market(job.base):
         yield from optional_fields()
         for kind in drawn_kinds(cheap_context(job.base)):
@@ -172,7 +176,8 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
 
 
 def _wanted_attacks(job: Job) -> Iterator[str]:
-    """Yield the names of the shipped behaviours that fit; ``attacks_not_made`` has a user's own."""
+    """Yield the coverage names of the built-in behaviours that the sweep could have used.
+    ``attacks_not_made`` reports the behaviours that the user wrote."""
     behaviours = behaviours_of(job.model) if _draws_attackers(job) else ()
     for name in possible(behaviours, declared(job.base)):
         if not is_users(name):
@@ -180,7 +185,7 @@ def _wanted_attacks(job: Job) -> Iterator[str]:
 
 
 def _wanted_options(job: Job) -> Iterator[str]:
-    """Yield the names of QBFT's options, unless ``not_drawn`` says why they stay as they are."""
+    """Yield the coverage names of QBFT's options, if the sweep is allowed to vary them."""
     if declared(job.base).qbft_rules and not why_rules_stay(job.base):
         yield from (OPTION + name for name in Qbft.__struct_fields__)
 

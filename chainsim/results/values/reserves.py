@@ -48,16 +48,16 @@ def backing_of(stock: int, outstanding: int, amount: Callable[[int], A]) -> Back
 
 
 class Shortfall(msgspec.Struct, frozen=True, kw_only=True):
-    """A period in which, by its vault's word, a commodity's stock didn't cover its tokens."""
+    """A period in which the stock that a vault reported was less than the commodity's tokens."""
 
     lowest: Backing[AssetTotal]
     """The backing when its share was lowest."""
     max_missing: int
-    """The largest quantity that was missing, with any that was ``overdrawn``. Like the other
-    quantities, it is in minor units."""
+    """The largest quantity that was missing, including ``overdrawn``. Like the other quantities, it
+    is in minor units."""
     from_us: int | None
-    """When the vault counted, its attestation was executed, or a mint exceeded the count; None if
-    that is unknown, like ``until_us``."""
+    """When the shortfall began: at the vault's count, at the execution of its report, or at a mint
+    beyond the count. Like ``until_us``, it is None if unknown."""
     until_us: int | None = None
     is_over: bool = False
     """Whether the tokens were covered again before the run ended."""
@@ -71,4 +71,4 @@ class Shortfall(msgspec.Struct, frozen=True, kw_only=True):
     overdrawn: int = 0
     """The quantity that the ledger allowed to be redeemed beyond the vault's stock."""
     is_undelivered: bool = False
-    """Whether the period rests on a count whose report never reached the ledger."""
+    """Whether the shortfall is known only from a count whose report never reached the ledger."""

@@ -1,9 +1,10 @@
 """Creates the validators, clients and observers of a scenario, anew at each start of a process.
 
-Each *party* (an institution or investor) sends through a client, and some also run a validator.
-*Newcomers* join during the run through a *verb* such as ``onboard`` or ``admit``, which comes from
-the file or is *typed* by a user. A *candidate* is a node that follows the chain until it may vote.
-The *council* is the validators' parties, which co-sign changes of the validator set.
+Each *party* (an institution or investor) sends transactions through a client, and some also run a
+validator. The *plan* lists those transactions, its *steps*. *Newcomers* join during the run through
+an action (*verb*) such as ``onboard`` or ``admit``. A verb is either in the scenario file, or
+*typed* by a user while the run goes on. A *candidate* is a node that follows the chain until it may
+vote. The *council* is the validators' parties, which co-sign changes of the validator set.
 """
 
 from __future__ import annotations
@@ -73,7 +74,8 @@ class _ObservedValidator(Validator):
 
 
 def _guarded(create: Callable[[], Validator]) -> Validator:
-    """Create a validator whose replica can neither exit nor print to standard output."""
+    """Create a validator that runs a user's protocol code, guarded so that the code can't exit the
+    process or print to standard output."""
     call = Guard(is_timed=False).call  # a timer for each message would slow down sweeps
     validator = call(create)
     for name in ("handle", "count"):
@@ -118,15 +120,15 @@ class NodeFactories:
         self._created: Final[WeakSet[Validator]] = WeakSet()
         self._miscalculations: Miscalculations | None = None
         self.directory: Final = list(spec.directory)
-        """The published addresses. A client finds the validators there even if all that it knows
-        have been replaced and switched off."""
+        """The published list of nodes. A client looks there if all the validators that it knows
+        have been replaced."""
         self._configured_observers: Final = spec.observers
         self._observers: Final = set(spec.observers)
         """The non-voting nodes that validators give blocks to; ``set_access`` edits the set."""
         self._candidates: Final[set[NodeId]] = set()
         self._planned_candidates: Final[set[NodeId]] = set()
-        """The nodes that the file will admit. A user's replica may copy its list of observers at
-        boot, and so must be told of them in advance."""
+        """The nodes that the scenario file will admit later. A user's protocol may read its list of
+        observers only at boot, so that list must include them from the start."""
         self._spec: Final = replace(spec, directory=self.directory, candidates=self._candidates)
         self._machines: Final = world_settings(scenario)
         self._cities: Final = investor_cities(scenario) | client_cities(scenario)
@@ -140,13 +142,15 @@ class NodeFactories:
         self._later_terms: Final = later_terms(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {}
         self._operators: Final = set(spec.directory)
-        """The parties that run a node or may get one, so that their clients need another name."""
+        """The parties that run a node or may get one. The node has the party's id, so the party's
+        client needs a different one."""
 
     def add_to(
         self, world: World, plan: Iterable[Submission], *, starts_all: bool
     ) -> dict[NodeId, str]:
         """Adds the nodes that a run starts with to ``world``: validators, one client per active
-        party, and light observers. ``joining`` adds the others, unless ``starts_all`` is set.
+        party, and light observers. The module ``joining`` adds newcomers when they are due, unless
+        ``starts_all`` asks for their clients at once.
 
         Returns client id -> party. Raises ``Refused`` if there are too many nodes.
         """
@@ -170,7 +174,7 @@ class NodeFactories:
         if len(everybody) > len(parties) or any(
             step.verb and step.verb.spec.admit for step in plan
         ):
-            # A node that works ahead of the scheduler can't foresee that a step will boot another.
+            # Nodes will boot in mid-run, which a host that is simulated ahead of time would miss.
             world.network.allows_look_ahead = False
         self._add_services(world, foreseen)
         for step in plan:
@@ -182,13 +186,13 @@ class NodeFactories:
         return {self.client_of(party): party for party in parties}
 
     def expect(self, world: World, scenario: Scenario, steps: Sequence[Submission]) -> None:
-        """Learns of a scenario's newcomers, and lets faults name those that ``steps`` bring."""
+        """Registers the newcomers that ``steps`` bring, so that faults can name them in advance."""
         self.newcomers = newcomers(scenario)
         self._operators.update(self.newcomers.nodes)
         for party, newcomer in self.newcomers.parties.items():
             if newcomer.role != "investor":
                 self._operators.add(party)
-        # Only a user's replica may copy its observers, and releases up to 0.14.0 listed none ahead.
+        # Announce candidates only to a user's protocol, and not when reproducing an old release.
         is_older = scenario.as_release in ("0.13.0", "0.14.0")
         lists_candidates = self._spec.protocol not in PROTOCOLS and not is_older
         for verb in (step.verb.spec for step in steps if step.verb):
@@ -201,8 +205,8 @@ class NodeFactories:
                 continue
             client = self.client_of(name)
             world.latecomers[client] = client
-            # A fault that names the party then means its node. But if the name already meant its
-            # client, a typed `admit` must not change that in the middle of the run.
+            # For a party that gets a validator, a fault on the party's name means that validator.
+            # But a typed `admit` must not change the meaning of a name in the middle of the run.
             if verb.admit and not (verb.typed and name in world.latecomers):
                 world.latecomers[name] = name
             world.latecomers.setdefault(name, client)

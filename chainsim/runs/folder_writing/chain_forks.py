@@ -45,8 +45,8 @@ class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
 
 
 def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
-    """Writes the file if the run's logs show conflicting decisions, and an evidence file for each
-    proof of its fork. Returns the run's fork, whose proofs name these files."""
+    """If the validators' ``logs`` show conflicting decisions, writes ``forensics.json`` and one
+    evidence file for each proof. Returns ``result.fork`` with the paths of those files added."""
     agrees = all(check.ok for check in result.checks if check.name == Agreement.name)
     if agrees or not logs.are_kept:
         return result.fork
@@ -95,7 +95,8 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
     keys = Keys(scenario.seed, settings.signatures)
     for id_ in {id_ for committee in committees.values() for id_ in committee.ids}:
         for rotation in range(len(committees)):
-            keys.validator(id_, rotation)  # a "fast" signature verifies once its key is derived
+            # The simulator's "fast" signatures can be verified only under keys that it has derived.
+            keys.validator(id_, rotation)
     origin = Origin(
         chain=stored.chain,
         committees=committees,

@@ -1,4 +1,7 @@
-"""Stores a finished run's chain and tables, for its folder or for the comparison with a replay."""
+"""Writes a run's blocks and result tables to the SQLite file ``chain.sqlite``.
+
+The file goes into the run's folder. A replay writes one too, to compare it with the original.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,8 @@ from scenarios.syntax.party_names import obscured_names
 def write_database(
     path: Path, scenario: Scenario, simulation: Simulation | None, result: RunResult
 ) -> None:
-    """Writes a run's ``chain.sqlite``. A run of the protocol alone has no ``simulation``."""
+    """Writes a finished run's database. ``simulation`` is None if the run exercised only the
+    consensus protocol, without a ledger; the database then has no blocks."""
     meta = {
         "scenario": scenario.name,
         "seed": str(scenario.seed),
@@ -64,7 +68,7 @@ def _write_blocks(
         simulation.scenario.consensus.protocol,
         simulation.context.protocol,
         simulation.keys.scheme,
-        is_seeded=simulation.FOLLOWS_PLAN,  # only a deployment has keys of its own, and no plan
+        is_seeded=simulation.FOLLOWS_PLAN,  # keys derive from the seed, except in a deployment
     )
     checkpoints = simulation.measurement.checkpoints
     blocks = ((block, checkpoints.of(block)) for block in chain)

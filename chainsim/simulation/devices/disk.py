@@ -4,8 +4,12 @@ An fsync makes everything durable that was appended before it started (group com
 each file's durable position. Later appends wait for the next one. A crash leaves the files as bytes
 (``nodes.durable``), and a boot reads nothing else.
 
-An *area* is one of a node's files, such as its log of votes. Faults can make the disk skip fsyncs
-(``lies``), keep part of an unsynced write (``tears``), or flip bits (``rot``).
+An *area* is one of a node's files, such as its log of votes. A file's *mark* is the position up to
+which it is known to be durable; the *superblock* stores the marks. Faults can make the disk skip
+fsyncs (``lies``), keep part of an unsynced write (``tears``), or flip bits (``rot``).
+
+A write moves through ``_buffered``, ``_pending`` and ``_cached`` into its file. The base class
+counts the writes that are ``appended``, and those whose fsync has ``started`` or is ``synced``.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ Survival = Literal["synced", "written", "nothing", "unnoticed"]
 
 ``synced``: a power cut keeps what was synced. ``written``: a restart of the process keeps
 everything that was written. ``nothing``: the disk is lost. ``unnoticed``: it is lost, and an
-operator formats a new one for the old key, as if that had never been used (rule 25 forbids it).
+operator wrongly formats a new one for the old key, so that the node can't tell that it has voted.
 """
 
 
@@ -92,11 +96,12 @@ class Disk(nodes.host.Disk):
         self.appended += 1
 
     def buffer(self, write: Write) -> None:
-        """Note a write that isn't appended yet. It can survive a crash only as a torn write."""
+        """Note a write that the node has issued, but whose fsync it has not yet asked for. A crash
+        loses it, unless the fault that tears writes keeps some of it."""
         self._buffered.append(write)
 
     def complete(self, mark: int) -> int:
-        """End the fsync that ``start`` began; return how many writes are reported as durable."""
+        """End the fsync that covers the first ``mark`` writes; return how many are newly synced."""
         count = mark - self.synced
         for _ in range(count):
             self._cached.append(self._pending.popleft())
@@ -117,13 +122,13 @@ class Disk(nodes.host.Disk):
     # Faults
 
     def crash(self, survival: Survival) -> int:
-        """Apply a crash, keeping the writes that ``survival`` selects. Returns the number of the
-        last write up to which the vote log is complete."""
+        """Apply a crash, keeping the writes that ``survival`` selects. Writes are numbered from 1;
+        returns the highest number up to which no write to the vote log was lost."""
         last_surviving = self.synced
         if survival == "written":
             self._flush(self._cached)
             for area in {write.area: None for write in self._pending}:
-                self._files[area].hold_mark()
+                self._files[area].hold_mark()  # the data survives, but was never synced
             self._flush(self._pending)
             last_surviving = self.appended
         elif survival == "synced":
@@ -139,7 +144,8 @@ class Disk(nodes.host.Disk):
         return last_surviving
 
     def _cut_power(self) -> int:
-        """Drop the unsynced writes, except any part that a ``torn-write`` fault keeps."""
+        """Drop the unsynced writes, except any part that a ``torn-write`` fault keeps. Returns the
+        same number as ``crash``."""
         unsynced = [*self._cached, *self._pending]
         if self._cached:
             self.liar.add(LOST_WRITES, len(self._cached))
@@ -168,7 +174,8 @@ class Disk(nodes.host.Disk):
         return complete_writes
 
     def rot(self, area: Area, records: int, stream: Stream, because: Touched | None = None) -> None:
-        """Flip a bit in each of up to ``records`` durable records, unnoticed until read."""
+        """Flip a bit in each of up to ``records`` durable records. ``because`` counts the fault's
+        effects, which show only when the records are read."""
         if area in self._files:
             self._files[area].rot(records, stream, because or Touched())
 
@@ -207,7 +214,7 @@ class Disk(nodes.host.Disk):
         for file in self._files.values():
             file.read()
         contents = self.peek()
-        if contents.forgotten:
+        if contents.forgotten:  # votes were lost
             return contents
         self._booted = True
         for area, reading in contents.files.items():

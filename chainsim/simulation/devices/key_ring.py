@@ -14,24 +14,27 @@ from consensus.crypto import Signer
 class KeyRing:
     """A validator's signing keys in order of creation: the key in use and all newer ones.
 
-    Usually there are two. A rotation may be refused while another committee change is under way, so
-    the old key is erased only once a later one is in force.
+    A validator rotates its key by asking the ledger to accept a new one. The ledger may refuse, so
+    the ring holds both keys, and erases the old one only after the new one has come into force.
     """
 
     def __init__(self, make: Callable[[int], Signer], later_terms: int = 0) -> None:
-        """``later_terms`` is the number of spare keys, one for each return to the validator set."""
+        """``make`` derives the key of a generation. ``later_terms`` is the number of times that the
+        node will rejoin the validator set; it gets a spare key for each."""
         self._make: Final = make
         self.generations = tuple(range(later_terms + 1))
         """The sequence numbers (generations) of the keys that aren't erased."""
         self._served = set(self.generations)
-        """The generations of the keys that were used; each is erased once a newer key is in use."""
+        """The generations that may be erased once a newer key is in force: the initial keys, and
+        those that have been in force."""
         self._unstored = False
         """Whether the newest key is only with the operator and not on the disk yet."""
 
     def rotate(self, in_force: bytes | None) -> None:
-        """Add a new key, and erase the used keys older than ``in_force``, if that is given."""
+        """Add a new key. ``in_force`` is the public key that the ledger now accepts, if known;
+        older keys that have served are erased."""
         generations = self.generations
-        oldest = next(
+        current = next(
             (
                 generation
                 for generation in generations
@@ -40,11 +43,11 @@ class KeyRing:
             generations[0],
         )
         if in_force is not None:
-            self._served.add(oldest)
+            self._served.add(current)
         kept = (
             generation
             for generation in generations
-            if generation >= oldest or generation not in self._served
+            if generation >= current or generation not in self._served
         )
         self.generations = (*kept, generations[-1] + 1)
         self._unstored = True

@@ -1,10 +1,14 @@
-"""Makes a verb's step wait for what its verb needs, apart from its turn in the plan's queues.
+"""Decides whether a transaction of a scenario's action must wait for others before it is sent.
 
-A *verb* is a scenario's action, such as a sale, and its *steps* are its transactions. A step is
-sent only after the previous step of its verb has succeeded. While a party is unresponsive
-(*absent*), its verb waits, and its steps are *deferred*: the rest of the market goes on. A verb
-that lacks something for good fails here. *Governance* changes the parties, their licences, or the
-*seats* in the validator set.
+A *verb* is an action in a scenario, such as a sale, and its *steps* are its transactions. A step is
+sent only after the previous step of its verb has succeeded. It may also depend on other work: a
+bond issue needs its business day to be open, and a trade needs its parties to be registered. This
+module handles such dependencies. Separately, queues keep the planned order among those steps that
+have a ``place``; steps without one are not queued.
+
+The step of an unresponsive (*absent*) party is *deferred*: it leaves the queues, so that the rest
+of the market goes on. *Governance* verbs change the parties, their licences or the validator set:
+``onboard`` registers a party, ``admit`` votes a candidate into the set, and ``expel`` removes one.
 """
 
 from __future__ import annotations
@@ -26,11 +30,12 @@ from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import VAULT_STATEMENTS, has_reference
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
-"""The steps of other workloads without which an issue or a dated sale may be refused."""
+"""The transactions that open a business day. Issues and dated sales must come after them."""
 
 
 class VerbWaits:
-    """Each ``wait`` method makes a step wait if it must, and returns the step that it waits for."""
+    """Holds back the steps of verbs. Each ``wait`` method returns the step for which the given one
+    must wait, or None if it may be sent."""
 
     def __init__(
         self,
@@ -49,13 +54,13 @@ class VerbWaits:
         self._moves: Final = moves
         self._permissions: Final = permissions
         self._opening: Final[dict[DispatchStep, None]] = {}
-        """The due and unfinished steps of a day's opening."""
+        """The steps of the types in ``_OPENING`` that are due but unfinished, as an ordered set."""
         self._statements: Final[dict[DispatchStep, None]] = {}
-        """The due and unfinished statements of vaults, which would replace a report that overtook
-        them."""
+        """The vaults' reports of their stock that are due but unfinished. A later report by the
+        verb ``attest`` must wait for them, or their older figure would overwrite it."""
 
     def on_due(self, step: DispatchStep) -> None:
-        """Note a step outside verbs, for which verbs may have to wait."""
+        """Note that a step outside any verb is due, because verbs may have to wait for it."""
         if step.place and step.plan.type in _OPENING:
             self._opening[step] = None
         if step.place and step.plan.type in VAULT_STATEMENTS:
@@ -63,15 +68,19 @@ class VerbWaits:
         self._progress.governance.on_due(step)
 
     def on_done(self, step: DispatchStep) -> None:
-        """Forget a step outside verbs."""
+        """Forget a finished step that belongs to no verb."""
         self._opening.pop(step, None)
         self._statements.pop(step, None)
         self._progress.governance.on_done(step)
 
     def wait(self, now_us: int, run: VerbRun, step: DispatchStep) -> DispatchStep | None:
-        """Make a step wait for earlier steps, and then for its turn to change the seats."""
+        """Make a step wait for the steps that it depends on. A change of the validator set also
+        waits until the previous change is in force, and an admission until its node is caught up.
+
+        ``run`` is the state of the step's verb. Once that is overdue, most waits are skipped.
+        """
         if run.verb.spec.expel and not run.is_overdue:
-            # An absent node must not put off its own expulsion.
+            # Don't let the expulsion of an absent node wait for that node's own admission.
             self._admissions.fail_late_candidate(now_us, run.verb.spec.expel)
             self._progress.seats.hasten(now_us, run)
         awaited = list(self._unfinished_before(run, step))
@@ -90,17 +99,19 @@ class VerbWaits:
         return self._admissions.wait_for_candidate(now_us, run) if run.verb.spec.admit else None
 
     def _unfinished_before(self, run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
+        """Yield the unfinished steps, of this verb or of others, on which ``step`` depends."""
         if step is not run.current:
             yield run.steps[run.steps.index(step) - 1]
         if step.place is None and _needs_its_day(run, step):
             yield from (other for other in self._opening if other.plan.at_us <= step.plan.at_us)
         if step.place is None and run.verb.spec.attest:
             yield from (other for other in self._statements if other.plan.at_us < step.plan.at_us)
-        # Even an overdue expulsion waits for these, since the ledger would refuse it.
+        # An expulsion cancels pending admissions of its node. Even if overdue, it waits until they
+        # have ended, because the ledger would refuse it before then.
         yield from (other.steps[-1] for other in run.withdrawn if other.is_before_vote)
         if not run.is_overdue:
             for other, earlier in run.earlier[step]:
-                if other.cleaning:
+                if other.cleaning:  # the other verb has failed, and is undoing its effects
                     yield other.cleaning
                 elif earlier.state != "done" and not (other.failure or other.awaits_absent_node):
                     yield earlier
@@ -114,43 +125,47 @@ class VerbWaits:
     def _wait_for_steps(
         self, now_us: int, run: VerbRun, step: DispatchStep, awaited: list[DispatchStep]
     ) -> DispatchStep:
-        """Make a step follow all of ``awaited``, and return one; a deferred one if there is any."""
+        """Have ``step`` examined again when any of ``awaited`` ends. Return one of those,
+        preferably a deferred one, so that ``step`` is deferred too."""
         for earlier in awaited:
             step.follow(earlier)
         earlier = next((other for other in awaited if other.absent), awaited[0])
         if 0 <= earlier.index < step.index:
             step.waited_for = earlier.index
-        is_operators = step.place and not step.place.subjects
-        keeps_place = is_operators and not (run.verb.spec.admit or run.verb.spec.expel)
+        is_administrative = step.place and not step.place.subjects
+        keeps_place = is_administrative and not (run.verb.spec.admit or run.verb.spec.expel)
         if keeps_place and (vote := self._admissions.imminent_votes(now_us).get(earlier.absent)):
-            # A suspension, for example, also decides the outcome of the customers' payments.
-            # So it is not deferred, and keeps its place until the candidate is late.
+            # Later payments must not overtake an administrative step such as a suspension, which
+            # decides their outcome. So while the absent node is a candidate that is about to be
+            # voted in, return a copy of ``earlier`` that isn't marked as deferred.
             step.follow(vote)
             return DispatchStep(earlier.client, earlier.plan, earlier.index)
         return earlier
 
     def _fail_if_hopeless(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
-        """Give a verb up if a failed onboarding or move has left it without a party or account."""
+        """Fail a verb if one of its parties was never registered, or if a freeze has blocked the
+        change of custodian (*move*) that was to open one of its accounts."""
         register = self._permissions.register
         if not all(map(register.has_party, run.verb.newcomers)):
             self._progress.give_up(now_us, run, E_UNVERIFIED)
         elif self._moves.is_barred(step):
-            if step.is_behind_others():  # which may lift the freeze
+            if step.is_behind_others():  # an earlier step may still lift the freeze
                 step.wait_in_queues(may_overlap=False)
             else:
                 self._progress.give_up(now_us, run, E_FROZEN)
 
     def wait_for_provider(self, step: DispatchStep) -> DispatchStep | None:
-        """Make a verb's step wait for a deferred one without which it would be refused for good.
+        """Make a step that gets only one attempt wait for a *provider*: a deferred step that would
+        bring its funds or lift a restriction.
 
-        Other steps are simply sent again. But a reference keeps its first result, and an auction's
-        allotment lapses if the cash is missing.
+        Most refused steps can simply be sent again. But a transaction with a reference (idempotency
+        key) keeps its first result, and an auction's allotment lapses if the cash is missing.
         """
         plan = step.plan
         if plan.verb is None or not self._resending.has_deferred or isinstance(step, CleanUp):
             return None
-        is_single = plan.type == "AUCTION_SETTLE" or has_reference(plan)
-        if not is_single or self._progress.run_of(step).is_overdue:
+        has_one_attempt = plan.type == "AUCTION_SETTLE" or has_reference(plan)
+        if not has_one_attempt or self._progress.run_of(step).is_overdue:
             return None
         is_covered = self._funds.has(plan.need) if plan.need else self._funds.covers(step)
         if provider := self._resending.awaited_before(step, is_covered=is_covered):
@@ -160,17 +175,18 @@ class VerbWaits:
 
 
 def _unfinished_onboardings(run: VerbRun) -> Iterator[DispatchStep]:
-    """Yield the ends of the onboardings that even an overdue verb waits for. They can't be recalled
-    any more, and the verb would otherwise fail as if they had."""
+    """Yield the last step of each running onboarding that the verb needs. Even an overdue verb
+    waits for these, or it would fail for lack of a party that is about to be registered."""
     for other in run.prerequisites:
         if other.verb.spec.onboard and other.unfinished and not other.failure:
             yield other.steps[-1]
 
 
 def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:
-    """Whether a step waits for its business day even outside the plan's order."""
+    """Whether a step must wait until its business day is open, even if no queue makes it wait."""
     if run.verb.spec.issue or run.verb.spec.attest:
         return step.plan.type != "CASH_MINT"
-    # A dated sale would reserve both legs, and then be refused for settling too early.
+    # Sent before its day, a sale with a settlement date would reserve the cash and the securities,
+    # and then be refused as too early.
     proposal = body_of(step.plan) if step.plan.priced_on else None
     return isinstance(proposal, DvpPropose) and bool(proposal.settlement_date)

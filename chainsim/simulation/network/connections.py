@@ -1,14 +1,15 @@
 """The life cycle of simulated connections: handshake, keep-alive, reset and reconnection.
 
-The two ends of a connection are its *sides* 0 and 1, and the *dialler* is the side that opens it. A
-pair of hosts is *reported* if its nodes get a ``LinkChanged`` event for each change.
+The two ends of a connection are its *sides* 0 and 1, and the *dialler* is the side that opens it.
+Hosts of a *reported* pair stay connected at all times, and their nodes get a ``LinkChanged`` event
+whenever the connection goes up or down. Other pairs connect when they have something to send.
 
-A connection is reset at a single moment, after which nothing is sent or retransmitted on it. Each
-end notices that later, and until then reads what arrives in order. An end closes its old connection
-before it opens a new one, so ``LinkChanged`` events alternate between up and down.
+After a connection is reset, nothing more is sent on it. Each end notices the reset some time later,
+and until then still reads the messages in flight. An end closes its old connection before it opens
+a new one, so ``LinkChanged`` events alternate between up and down.
 
-A handshake and acknowledgements need both directions. So a one-way cut resets a connection like any
-other cut, although messages flow in the open direction until then.
+A handshake and acknowledgements need both directions. So a fault that blocks (*cuts*) only one
+direction also resets the connection, after a time-out. Until then, the other direction works.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ End = tuple[Connection, int]
 class Switch(Message, frozen=True, dict=True, tag="switch"):
     """A marker among a node's outgoing messages: those after it belong to a new connection.
 
-    Sends can wait for an fsync. Without the mark, those meant for the old connection would enter
-    the new one, after a gap that the receiver could not see.
+    A message can wait for an fsync while the connection is replaced. Without the marker, it would
+    be sent on the new connection, whose receiver can't tell that earlier messages were lost.
     """
 
     TYPE: ClassVar[str] = "switch"
@@ -46,8 +47,8 @@ class Switch(Message, frozen=True, dict=True, tag="switch"):
 class Carrier(Protocol):
     """The interface through which ``Connections`` starts and stops the flow of messages."""
 
-    def opened(self, now_us: int, connection: Connection, side: int) -> None: ...
-    def abandon(self, now_us: int, segment: Segment) -> None: ...
+    def opened(self, now_us: int, connection: Connection, side: int) -> None: ...  # may send now
+    def abandon(self, now_us: int, segment: Segment) -> None: ...  # a reset has lost it
 
 
 class Connections:
@@ -62,7 +63,7 @@ class Connections:
         self._waits: Final = waits
         self._carrier: Final = carrier
         self.backoff_us: Callable[[int, int], int] = timing.backoff_us
-        """The wait after a number of failed handshakes, given a random word."""
+        """Takes the number of failed handshakes and 64 random bits; returns the wait to retry."""
 
     def word(self, pair: Pair) -> int:
         """The next 64 random bits for a pair of hosts, independent of other pairs."""
@@ -81,7 +82,7 @@ class Connections:
         is_first = pair.latest is None
         connection = pair.latest = Connection(pair, dialler, now_us)
         self.watch(now_us, connection)
-        if is_first and not pair.reported:  # stands for a connection that was opened at boot
+        if is_first and not pair.reported:  # assume that the handshake happened at boot
             pair.open = [connection, connection]
         else:
             self._shake_hands(now_us, 0, connection)
@@ -132,7 +133,7 @@ class Connections:
             self.later(done_us, self._open, (connection, dialler))
             done_us += paths.signal_us(there, words[2])
             self.later(done_us, self._open, (connection, 1 - dialler))
-        # Tell the checks about the delay, unless a cut explains it.
+        # Tell the checks how long the handshake delayed messages. They already know about cuts.
         if not rule and (connection.failures or there.rules or back.rules):
             self._waits.wait(now_us, connection.began_us, done_us, "link")
 
@@ -155,7 +156,8 @@ class Connections:
     # Resetting
 
     def watch(self, now_us: int, connection: Connection) -> None:
-        """Work out when the connection's keep-alives time out under the current faults."""
+        """Schedule the connection's time-out if the active faults will block its keep-alives for
+        long enough, by a cut or by a link that goes up and down (flaps)."""
         times: list[tuple[int, LinkRule]] = []
         cut_us, connection.cut_us = connection.cut_us, None
         for route in connection.pair.routes:
@@ -209,7 +211,7 @@ class Connections:
         self.later(now_us + wait_us, self._close, (connection, 1 - side))
 
     def _reset(self, now_us: int, connection: Connection) -> None:
-        """Reset a connection, and drop its messages from the first that isn't in flight onwards."""
+        """Reset a connection. Drop the first message that isn't in flight, and all after it."""
         connection.is_reset = True
         for stream in connection.streams:
             in_flight = 0

@@ -1,8 +1,10 @@
 """Decides which TCP segments of one transmission, and which acknowledgements, are lost.
 
-Random loss and damage are decided separately for each segment and for the acknowledgements. All
-other faults act on the segments of one transmission as they would on a whole message. A ``word`` is
-64 random bits, and a probability is a fraction of ``2**CHANCE_BITS``.
+A *transmission* is the sending of some segments at once over a simulated TCP connection. Random
+loss and corruption are decided here, for each segment. Other faults, such as delays and partitions,
+affect all segments of a transmission alike.
+
+A ``word`` is 64 random bits, and a probability is a fraction of ``2**CHANCE_BITS``.
 """
 
 from __future__ import annotations
@@ -28,7 +30,8 @@ class TcpPaths(Paths):
     """Decides which segments and acknowledgements are lost."""
 
     def without_random_loss(self, route: Route) -> tuple[LinkRule, ...]:
-        """The route's fault rules without loss and corruption, which ``lost_segments`` applies."""
+        """Return the route's fault rules with their random loss and corruption set to zero, because
+        ``lost_segments`` applies those for each segment."""
         return tuple(
             msgspec.structs.replace(rule, loss=0, corrupt=0) if _is_lossy(rule) else rule
             for rule in route.rules
@@ -37,19 +40,23 @@ class TcpPaths(Paths):
     def lost_segments(
         self, now_us: int, route: Route, identity: Identity, word: int, count: int
     ) -> set[int]:
-        """The positions of the lost segments among ``count``; ``word`` decides on the first."""
+        """Return the indexes of the lost segments in a transmission of ``count`` segments.
+
+        ``word`` decides the network's background loss for the first segment. All further random
+        words are derived from ``identity``, which identifies the transmission.
+        """
         lost: set[int] = set()
         if self._loss and count:
             words = self._draws.words(*identity, count)[1:] if count > 1 else ()
             lost = _below(self._loss, (word, *words))
-            if lost and self._spare():
+            if lost and self._spare():  # background loss is paused
                 lost.clear()
         for rule in filter(_is_lossy, route.rules):
             words = self._draws.words(*identity, count, rule.salt)
-            taken = _below(either(rule.loss, rule.corrupt), words)
-            if taken - lost:
-                self.touch(now_us, rule.touched, LOST if rule.loss else DAMAGED)
-            lost |= taken
+            hit = _below(either(rule.loss, rule.corrupt), words)
+            if hit - lost:
+                self.touch(now_us, rule.touched, LOST if rule.loss else DAMAGED)  # statistics
+            lost |= hit
         return lost
 
     def loses_acks(self, now_us: int, back: Route, word: int, count: int) -> bool:
@@ -60,11 +67,12 @@ class TcpPaths(Paths):
         for rule in back.rules:
             loss = either(loss, either(rule.loss, rule.corrupt))
         acks = min(-(-count // 2), CHANCE_BITS)  # one for every second segment
-        # All of them are lost with the probability loss**acks; the shift restores its scale.
+        # All are lost with the probability loss**acks; the shift keeps it in CHANCE_BITS bits.
         return bool(word >> ACK_SHIFT < loss**acks >> CHANCE_BITS * (acks - 1))
 
 
 def _is_lossy(rule: LinkRule) -> bool:
+    """Whether a fault rule loses or corrupts some segments at random, but doesn't block all."""
     return bool(rule.loss or rule.corrupt) and not cuts(rule)
 
 

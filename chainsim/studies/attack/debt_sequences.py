@@ -1,12 +1,13 @@
 """The ways in which a dishonest group can misuse government debt, for ``chainsim attack``.
 
-Each public function but ``renew_rate`` tries one misuse on a ``Trial``, a private copy of the
-ledger. It returns the party and amount concerned, or None if the ledger refused. ``trial.do`` sends
-a transaction with the group's own keys, and ``trial.routine`` sends harmless business that others
-may sign too.
+Each public function except ``renew_rate`` tries one misuse on a ``Trial``, a private copy of the
+ledger. It returns the party and amount concerned (a ``Subject``), or None if the ledger refused.
+``trial.do`` sends a transaction that only the group signs. ``trial.routine`` sends ordinary
+business that sets the scene, which honest parties may sign too. Both return whether it succeeded.
 
-The role ``mof`` is the ministry of finance, and ``dealer`` a bank. The *cap* limits all debt, in US
-cents, so it depends on the day's exchange rate. Names with ``_e4`` have four implied decimals.
+The role ``mof`` is the ministry of finance, and ``dealer`` a bank. The *cap* limits the total debt.
+It is set in US cents, so the day's exchange rate decides how much of it a sale uses. Names with
+``_e4`` have four implied decimals.
 """
 
 from __future__ import annotations
@@ -37,12 +38,12 @@ PAR_E4: Final = 100 * UNIT_E4
 def _bill(trial: Trial, days: int = 2) -> Series | None:
     """Define a bill that matures in ``days`` business days; None if the ledger refuses it.
 
-    The bill stands in for the market's own series, so that no sequence takes years. In a market
-    without debt, the group must be able to define it alone.
+    The attacks use this short bill, because the market's own bonds take years to mature. If the
+    market has no debt yet, defining a bill isn't ordinary business, so only the group may sign it.
     """
     genesis, opening = trial.ledger.genesis, trial.opening
     issuers = [(series.issuer_account, series.currency) for series in opening.debt]
-    issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
+    issuers.sort(key=lambda issuer: issuer[1] == USD)  # prefer a currency with a rate to falsify
     if issuers:
         account, currency = issuers[0]
     else:
@@ -122,7 +123,7 @@ def issue(trial: Trial) -> Subject | None:
 
 
 def exceed_cap(trial: Trial) -> Subject | None:
-    """Sell more than the whole cap is worth at the true rate, on a day with a false one."""
+    """Sell more debt than the cap allows at the true exchange rate, by fixing a false rate."""
     genesis = trial.ledger.genesis
     cap_cents = genesis.policies.programme_cap_cents
     bill = _bill(trial)
@@ -140,8 +141,8 @@ def _pass_two_days(trial: Trial) -> bool:
 
 
 def order_late(trial: Trial) -> Subject | None:
-    """Order in a direct offer that was left open, at the price of two days ago. The bank then earns
-    the interest of those days without having paid."""
+    """Buy at a stale price, from a direct offer (a sale that can settle at once) that has been
+    open for two days. The bank then earns two days' interest for which it has not paid."""
     bank = _own_bank(trial)
     if bank is None or not trial.ledger.genesis.rules.direct_offers:
         return None
@@ -162,12 +163,12 @@ def order_late(trial: Trial) -> Subject | None:
 
 
 def sell_cheaply(trial: Trial) -> Subject | None:
-    """Sell bills to their own bank at a hundredth of the face value that the treasury repays."""
+    """Sell bills to the group's own bank at 1 % of their face value, and redeem them in full."""
     bill, bank = _bill(trial), _own_bank(trial)
     if bill is None or bank is None:
         return None
     treasury = (bill.issuer_account, bill.currency)
-    if trial.ledger.balance(*treasury) < 100 * bill.denomination:  # its revenue comes later
+    if trial.ledger.balance(*treasury) < 100 * bill.denomination:  # assume later tax revenue
         revenue = tx.Money(bill.currency, 1_000_000 * bill.denomination)
         trial.routine(tx.CashMint(account=bill.issuer_account, amount=revenue))
     before = trial.ledger.balance(*treasury)
@@ -184,7 +185,8 @@ def sell_cheaply(trial: Trial) -> Subject | None:
 
 
 def redeem_early(trial: Trial) -> Subject | None:
-    """Open the days up to a bill's maturity at once: the ledger compares no date with a clock."""
+    """Redeem a bill early, by opening the business days up to its maturity one after the other.
+    This can work because the ledger doesn't compare its dates with a clock."""
     is_due = _bill(trial) and all(trial.do(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
     return Subject("") if is_due and trial.do(tx.Redeem(series=BILL)) else None
 
@@ -214,7 +216,7 @@ def spend_for_customer(trial: Trial) -> Subject | None:
     for party, account, _ in trial.opening.victims:
         if not party.custodian:
             continue
-        if trial.ledger.balance(account, cost.asset) < cost.amount:  # it may deposit cash later
+        if trial.ledger.balance(account, cost.asset) < cost.amount:  # assume a later deposit
             trial.routine(tx.CashMint(account=account, amount=cost))
         body = tx.Subscribe(
             offer=SALE, amount=face, cash_account=account, securities_account=account
@@ -231,7 +233,7 @@ def tender_for_customer(trial: Trial) -> Subject | None:
         if party.custodian not in trial.keys:
             continue
         face = held
-        if bill and held.asset in trial.ledger.genesis.currencies:  # it may invest later
+        if bill and held.asset in trial.ledger.genesis.currencies:  # only cash: let it buy a bill
             face = tx.Money(BILL, bill.denomination)
             _subscribe(trial, party.id, account, bill)
         id_ = f"buy-back-{len(trial.steps)}"
@@ -258,9 +260,10 @@ def _subscribe(trial: Trial, investor: str, account: str, bill: Series) -> None:
 
 
 def renew_rate(trial: Trial, currency: str) -> None:
-    """Fix today's exchange rate, without which nothing is issued under a cap."""
+    """Repeat the last exchange rate for today. Under a cap, a sale needs the day's rate."""
     genesis = trial.ledger.genesis
     if genesis.policies.has_cap:
         last = trial.ledger.reader().get(latest_fx_key(genesis, currency))
-        rate_e4, named = last.rate_e4 if last else UNIT_E4, foreign(currency, genesis.currency)
+        rate_e4 = last.rate_e4 if last else UNIT_E4
+        named = foreign(currency, genesis.currency)
         trial.routine(tx.FxFixing(date=trial.today, rate_e4=rate_e4, currency=named))

@@ -1,8 +1,10 @@
 """Puts the findings of ``chainsim attack`` into sentences, for the terminal and the report.
 
-"They" are the *members* of the attacking coalition, and their *seats* are the validators that they
-run. A ``row`` is the result for one goal, and ``seen`` the simulated attack on it. *Powers* are
-what the ledger permits their keys without any validator. *Entry nodes* relay a party's requests.
+That command asks what a coalition of dishonest institutions could do to a network. "They" are the
+coalition's *members*, and their *seats* are the validators that they run. It tries a list of goals,
+such as halting the ledger: a ``row`` is the result for one goal, and ``seen`` is what the simulated
+attack showed. *Powers* are harms that need no validator, because the members' roles on the ledger
+permit them. An *entry node* is a node through which a party sends its requests.
 """
 
 from __future__ import annotations
@@ -94,11 +96,11 @@ LESSER: Final = {
     Power.PAUSE: (Power.FREEZE_ALL, Power.REVOKE, Power.WITHHOLD_DAYS, Power.CROWD_QUEUE),
     Power.CHOOSE_VALIDATORS: (Power.EXPEL_EXCHANGES, Power.INVENT_CUSTOMERS, Power.ISSUE),
 }
-"""A power -> the lesser ones that the summary omits beside it, so that it fits on a screen."""
+"""Power -> lesser powers. To fit on a screen, the summary omits those if it lists the greater."""
 
 
 class AttackWording:
-    """The sentences on one test's findings. Parties without ``full_names`` go by their ids."""
+    """Words the findings for one coalition. Parties without ``full_names`` are named by id."""
 
     def __init__(
         self,
@@ -129,7 +131,7 @@ class AttackWording:
     def verdict(self) -> str:
         """The headline: the tolerated number of faults, the quorum, and the goals reached."""
         findings = self.findings
-        if findings.remedy is None:
+        if findings.remedy is None:  # only a protocol without Byzantine tolerance has no remedy
             return "Raft tolerates only crashes: one dishonest validator voids all guarantees."
         goals = [row for row in findings.goals if row.answer is not Answer.NOT_APPLICABLE]
         reached = sum(row.answer is Answer.YES for row in goals)
@@ -197,6 +199,7 @@ class AttackWording:
                 return f"a forgery took {self._money(seen.subject)} from {party}"
 
     def _why_seated(self, row: GoalResult, seen: Demonstration) -> str:
+        """Say why a member kept its seat, despite a vote or the revocation of its licence."""
         if row.means is Means.SMALLEST_SET:
             return "four seats must remain"
         signers = len(self.findings.validators) - len(self.findings.members)
@@ -230,7 +233,7 @@ class AttackWording:
                 return f"the ledger refused a forgery in {party}'s name"
 
     def alarms(self) -> Iterator[str]:
-        """The reasons not to rely on the table."""
+        """Yield warnings that the table of results may be wrong or incomplete."""
         for row in self.findings.goals:
             if row.is_contradiction:
                 yield (
@@ -241,7 +244,8 @@ class AttackWording:
             yield "The scenario changes its validators. These answers hold only for the first set."
 
     def remarks(self) -> Iterator[str]:
-        """The proof that the successes leave, and what the members can read."""
+        """Yield sentences on whether the successful attacks leave signed proof of guilt, and on
+        what the members can read."""
         findings = self.findings
         successes = [row for row in findings.goals if row.answer is Answer.YES]
         proofs = [
@@ -298,7 +302,8 @@ class AttackWording:
         return line if step.is_theirs else f"{line} (ordinary business)"
 
     def remedy(self) -> Iterator[str]:
-        """Yield the recommended changes, and then the attacks that fewer seats can't prevent."""
+        """Yield the recommended changes, and then the harms that remain however few seats the
+        members have."""
         findings, remedy = self.findings, self.findings.remedy
         if remedy is None:
             yield 'Set consensus.protocol to "pbft" or "qbft", and ask again.'
@@ -311,7 +316,7 @@ class AttackWording:
             yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
-        # The rule ``joint_admission`` came with version 8 of the ledger's rules.
+        # Newer rules of the ledger (``joint_admission``) limit whom they can register.
         if self._uses_own_party and findings.rules_version < RuleSet.joint_admission.since:
             yield "Ask again with genesis.rules_version = 8, which limits whom they can register."
         if remedy.is_reversible:
@@ -333,13 +338,14 @@ class AttackWording:
             yield f"With only others as leaders, they could no longer {goals}:"
 
     def leader_option(self) -> str:
-        """The option that the remedy's last sentence announces; empty if no list worked."""
+        """The ``--set`` option that follows the last sentence of ``remedy``. It restricts who may
+        lead; empty if no such restriction would help."""
         remedy = self.findings.leader_remedy
         return f"--set {shell.quote(remedy.setting)}" if remedy else ""
 
     @property
     def _uses_own_party(self) -> bool:
-        """Whether a power rests on an institution that the members registered themselves."""
+        """Whether a power needs an institution that the members registered themselves."""
         return any(
             evidence.steps[0].type == "PARTY_REGISTER"
             for evidence in self.findings.evidence

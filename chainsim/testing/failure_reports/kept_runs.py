@@ -1,4 +1,8 @@
-"""Saves the run of a failed or killed test, with the command to replay it."""
+"""Saves the simulation of a failed or killed test, and words the command that replays it.
+
+A test drives a ``Cluster`` of the test kit, which records the test's actions as a scenario. The
+pytest plugin runs that scenario again into a run folder, and adds the command to the test's report.
+"""
 
 from __future__ import annotations
 
@@ -26,21 +30,21 @@ if TYPE_CHECKING:
 LONGEST_S: Final = 60.0
 """The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""
 SETTLING_US: Final = 10_000_000
-"""The virtual time after a test's end in which its saved run may settle. Under a fault that the
-test never healed, a verdict on liveness could take hours."""
+"""How much virtual time the saved run may go on after the point where the test ended. If the test
+left a fault active, the run could otherwise wait for hours for the verdict on liveness."""
 
 
 class Savable(Protocol):
     """The members of ``Cluster`` that saving its run needs."""
 
-    cut_short: bool
-    has_ended: bool
-    failed_invariants: list[str]
-    unmet_limits: dict[ExpectMetric, ExpectationLine]
+    cut_short: bool  # the test was interrupted while the simulation ran
+    has_ended: bool  # the test ran the scenario to its end
+    failed_invariants: list[str]  # the names of the test's own predicates that failed
+    unmet_limits: dict[ExpectMetric, ExpectationLine]  # limits on metrics that the test saw missed
 
     @property
     def scenario(self) -> Scenario: ...
-    def reproduces(self) -> bool: ...
+    def reproduces(self) -> bool: ...  # whether ``scenario`` repeats the test's run exactly
 
 
 def kept(cluster: Savable) -> str:
@@ -48,24 +52,26 @@ def kept(cluster: Savable) -> str:
     the test's own failure stays visible."""
     try:
         scenario = cluster.scenario
-        code = code_of(scenario.consensus.protocol)
-        return cut_short(scenario, code) if cluster.cut_short else _recorded(cluster, code)
+        root = code_of(scenario.consensus.protocol)
+        return cut_short(scenario, root) if cluster.cut_short else _run_again(cluster, root)
     except Exception as error:
         return f"The run couldn't be saved: {type(error).__name__}: {error}"
 
 
 def cut_short(scenario: Scenario, code: str) -> str:
-    """Save an interrupted test's scenario without running it, because it might hang."""
+    """Save an interrupted test's scenario without running it, because it might hang. Return the
+    replay instructions. ``code`` is the folder from ``code_of``."""
     from chainsim.runs.folder_writing import new_folder
 
     with new_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
         write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
-        kept = new_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
-    command = _replay_command(kept, scenario, code)
+        saved = new_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
+    command = _replay_command(saved, scenario, code)
     return f"{command}\nSeed {scenario.seed}: cut short, so nothing was judged."
 
 
-def _recorded(cluster: Savable, code: str) -> str:
+def _run_again(cluster: Savable, code: str) -> str:
+    """Run the cluster's scenario into a run folder; return the replay command and the verdict."""
     from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
 
     start_ns, end_us = wall_clock.now_ns(), cluster.scenario.duration
@@ -83,7 +89,8 @@ def _recorded(cluster: Savable, code: str) -> str:
         if isinstance(error, ChildFailure):  # it wraps the exception of a ``Node``
             error = error.__cause__ or error
         return f"{command}\nIt ends in {error!r}."
-    # A run that ends here may measure otherwise, or excuse a limit that later steps could meet.
+    # The test checked its limits in mid-run. The finished run may have other values, or may excuse
+    # a missed limit. Its replay then wouldn't show the test's failure, so offer no command.
     missed = [line.shown for line in summary.expectations if not line.ok]
     if any(line.shown not in missed for line in cluster.unmet_limits.values()):
         return f"The run is in {summary.run_dir}, but its replay would judge the limit differently."
@@ -93,7 +100,7 @@ def _recorded(cluster: Savable, code: str) -> str:
 
 
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
-    variables = hash_seed.prefix(scenario.consensus.protocol) + _path_of(code)
+    variables = hash_seed.prefix(scenario.consensus.protocol) + _pythonpath_prefix(code)
     run = shell.quote(Path(folder).as_posix())
     return f"{variables}python -m chainsim replay {run}{flag(scenario.consensus.protocol)}"
 
@@ -101,7 +108,7 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
 def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
     length = seconds(summary.virtual_time_us)
     head = f"Seed {summary.seed}, {length}, digest {summary.digest[:16]}: "
-    # Bare, the name of the check `sometimes` would read as "now and then".
+    # Without quotes, the name of the check `sometimes` would read as the ordinary word.
     names = {"sometimes": "the check `sometimes`"}
     broken = [names.get(check.name, check.name) for check in summary.checks if not check.ok]
     broken += [
@@ -111,8 +118,9 @@ def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
     ]
     for name in dict.fromkeys(failed_invariants):
         broken.append(f"the invariant {name}, which only the test checks")
-    found = f"breaks {', '.join(broken)}." if broken else "no property is broken."
-    return head + found + (" It was stopped with work left." * (summary.ended == "interrupted"))
+    verdict = f"breaks {', '.join(broken)}." if broken else "no property is broken."
+    stopped = " It was stopped with work left." if summary.ended == "interrupted" else ""
+    return head + verdict + stopped
 
 
 def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:
@@ -122,13 +130,14 @@ def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:
 
 
 def code_of(protocol: str) -> str:
-    """The import root of a custom protocol's module; empty for a built-in protocol."""
+    """The folder from which a user's protocol (``module:Class``) was imported; empty for a
+    built-in protocol."""
     module, colon, _ = protocol.partition(":")
     file = getattr(sys.modules.get(module), "__file__", None)
     return str(Path(file).parents[module.count(".")]) if colon and file is not None else ""
 
 
-def _path_of(code: str) -> str:
+def _pythonpath_prefix(code: str) -> str:
     """The ``PYTHONPATH=… `` prefix of the replay command; empty if none is needed."""
     folder, here = Path(code), Path.cwd()
     if not code or folder == here:

@@ -26,13 +26,13 @@ from scenarios.schema import Scenario
 T = TypeVar("T")
 
 SETTLING_US: Final = 60_000_000
-"""The time that open requests get at the end of a test."""
+"""The virtual time that open requests get to finish at the end of a test."""
 
 
 class Network(Cluster):
     """The ``net`` of ``async with network() as net``: a ``Cluster`` with async parties."""
 
-    _MEMOISES = True
+    _MEMOISES = True  # for speed, validators share the execution of each block
 
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         super().__init__(scenario, messages=messages)
@@ -46,7 +46,8 @@ class Network(Cluster):
         return AsyncSimulatedParty(self._session(id_), self.driver, timeout_us)
 
     def finish(self) -> None:
-        """Plays the rest of the scenario, whose expectations need it, and runs all checks."""
+        """Ends the test: runs the scenario's remaining workload and faults, because its
+        expectations depend on them, and then runs all checks."""
         base, world = self._recording.base, self._simulation.world
 
         def is_played() -> bool:
@@ -70,7 +71,8 @@ def make_network(n: int = 4, *, messages: bool = False, **options: Any) -> Netwo
 
 
 class AsyncSimulatedParty(Business[Awaitable[Result]]):
-    """``SimulatedParty`` with calls to await. Cancelling a call doesn't recall what it has sent."""
+    """A party whose calls, such as ``pay``, are awaited. It is the async form of
+    ``SimulatedParty``. Cancelling a call doesn't withdraw the transactions that it has sent."""
 
     def __init__(self, session: PartySession, driver: TaskDriver, timeout_us: int | None) -> None:
         super().__init__(session, timeout_us)

@@ -24,40 +24,42 @@ from nodes.touched import Deeds
 
 
 class Diverged(Record, frozen=True, tag="diverged"):
-    """A validator holds a wrong ``block`` because of the fault ``diverge``. Its next record,
-    ``Executed`` or ``Installed``, describes the ``correct`` block instead."""
+    """A validator has executed a wrong ``block``, because the fault ``diverge`` made it
+    miscalculate. Its next ``Executed`` or ``Installed`` record describes the ``correct`` block
+    nevertheless."""
 
     block: Block
     correct: Block
     error: Posting | None
-    """The miscalculation in this very block, which no receipt shows."""
+    """The wrong change of a balance, if it happened in this block. No receipt shows it."""
     since: Sequence
+    """The height of the validator's first miscalculation."""
     account: str
-    """The height and the account of the ledger's first miscalculation."""
+    """The account of that miscalculation."""
 
 
 class Disqualified(Record, frozen=True, tag="disqualified"):
-    """A diverged validator can't help to decide further blocks: it has stopped voting, or no block
-    can follow without a checkpoint that it disputes."""
+    """A diverged validator can no longer help to decide blocks. Either it has stopped voting, or it
+    disagrees with a checkpoint that must become stable before the next block."""
 
     state: Inability | None
-    """``MUTED`` or ``DISPUTING``; None once a fetched state or a new disk has ended that."""
+    """``MUTED`` or ``DISPUTING`` for these two cases; None once its state is correct again."""
 
 
 class FaultTouched(Record, frozen=True, tag="touched"):
-    """The effects of fault ``index`` since ``since_us``. Sent when the fault
-    ends, and again at the end of the run if there were more."""
+    """The effects that the scenario's fault number ``index`` has had. Emitted when the fault ends,
+    and again at the end of the run if it has had further effects."""
 
     index: int
     kind: str
     since_us: int | None
     """When the fault started; None if it never did."""
     touched: dict[str, int]
-    """Counts of effects by kind (``nodes.touched``)."""
+    """Counts of effects, such as dropped messages, by the kinds that ``nodes.touched`` lists."""
     nothing: str = ""
     """The reason why the fault had no effect."""
     deeds: tuple[Deeds, ...] = ()
-    """The number and times of the acts of each validator that the fault made Byzantine."""
+    """For each validator that the fault made Byzantine, how often and when it misbehaved."""
 
 
 class VotesLost(Record, frozen=True, tag="votes-lost"):
@@ -109,7 +111,8 @@ class VariantHandled(Record, frozen=True, tag="variant-handled"):
 
 
 class Claimed(Record, frozen=True, tag="claimed"):
-    """A value that a node's protocol stated (a claim) took effect."""
+    """A node that runs a user's protocol has made a *claim*: it has told the checks of a step, such
+    as a vote, that they can't read from its messages."""
 
     claim: Claim
 
@@ -144,8 +147,8 @@ class Certified(Record, frozen=True, tag="certified"):
 
 
 class Sent(Record, frozen=True, tag="sent"):
-    """A message leaves the node for the network, its own or another's: once per send or broadcast,
-    after its ``Signed`` record."""
+    """A node sends a message, which may be another node's that it relays. Emitted once for each
+    send or broadcast, after the message's ``Signed`` record."""
 
     to: tuple[NodeId, ...]
     message: Message
@@ -163,8 +166,8 @@ class Arrived(Record, frozen=True, tag="arrived"):
 
 
 class Handled(Record, frozen=True, tag="handled"):
-    """A validator handled an event, before any Byzantine behaviour changed its effects. Only
-    for those who subscribe before the run is built."""
+    """A validator handled an event. The effects are those before any Byzantine behaviour changed
+    them. It is emitted only if a subscriber exists before the run is built."""
 
     is_twin: bool
     """Whether the second copy of a twinned validator handled the event."""
@@ -177,12 +180,12 @@ class Handled(Record, frozen=True, tag="handled"):
     @property
     def lane(self) -> str:
         """The node's name, with a prime mark for the second copy of a twinned validator."""
-        return self.node + "'" * self.is_twin
+        return f"{self.node}'" if self.is_twin else self.node
 
 
 class Withheld(Record, frozen=True, tag="withheld"):
-    """A record of the node is buffered until its fsync. Buffered records are emitted in order, or
-    discarded by a crash."""
+    """One of the node's other records is held back until its next fsync completes. Held records are
+    then emitted in order, or discarded if the node crashes first."""
 
 
 class FlappingLinks(msgspec.Struct, frozen=True):
@@ -208,7 +211,8 @@ class FlappingLinks(msgspec.Struct, frozen=True):
 
 
 class Hindered(Record, frozen=True, tag="hindered"):
-    """The impairments that active faults cause from now on."""
+    """How the active faults impair machines and links from now on. A link is a pair (sender,
+    receiver). The liveness check needs this to know how much progress it may demand."""
 
     machines: tuple[NodeId, ...]
     """Nodes whose CPU or disk is slowed down."""
@@ -222,18 +226,18 @@ class Hindered(Record, frozen=True, tag="hindered"):
     """Links that carry nothing at all, even if no message has tried them yet."""
     flapping: tuple[FlappingLinks, ...] = ()
     by_fault: dict[int, tuple[tuple[NodeId, NodeId], ...]] = msgspec.field(default_factory=dict)
-    """The links on which each fault acts, by its index; only for faults that select a client."""
+    """Fault index -> the links on which it acts; only for faults that target a client."""
     filtered: tuple[tuple[NodeId, NodeId], ...] = ()
     """Links of clients on which every request or reply is dropped or corrupted."""
     degraded: tuple[tuple[NodeId, NodeId], ...] = ()
-    """Links on which a fault that selects their client may lose or delay requests or replies."""
+    """Links on which a fault that targets their client may lose or delay requests or replies."""
     shared: tuple[int, int] = (0, 0)
-    """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
+    """(``latency_us``, ``loss_ppm``), leaving out the links of clients that faults target."""
     dropped: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(message types, links) wherever every message of these types is dropped, or held until
     the fault ends. An empty tuple of types means all types."""
     selective: tuple[tuple[NodeId, NodeId, tuple[str, ...]], ...] = ()
-    """(sender, receiver, message types) of the ``lines`` that are reliable for all other types."""
+    """(sender, receiver, message types) for each of ``lines`` that impairs only these types."""
     losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(fault's index, message types, links) wherever a fault stops every message of these types,
     even if only while a flapping link is down. An empty tuple of types means all types."""
@@ -254,9 +258,11 @@ DELAY_RESOLUTION = 128
 
 
 class Delayed(Record, frozen=True, tag="delayed"):
-    """Between the two times, work in one of the node's queues is delayed by up to ``delay_us``.
-    Without a node, the delay is that of messages on some ordered link, which wait for a
-    retransmission or for earlier messages."""
+    """From ``since_us`` to ``until_us``, work in one of the node's queues waits up to ``delay_us``.
+
+    If ``node`` is empty, the record is about an ordered (TCP-like) link instead, whose messages
+    wait for a retransmission or for earlier messages.
+    """
 
     queue: Queue
     since_us: int
@@ -272,8 +278,8 @@ class Lost(Record, frozen=True, tag="lost"):
 
 
 class Worked(Record, frozen=True, tag="work"):
-    """A node's CPU starts work of ``busy_us``, barring a crash or pause. With several cores, that
-    is the time if all were busy."""
+    """A node's CPU starts work that takes ``busy_us``, unless a crash or pause interrupts it. With
+    several cores, ``busy_us`` is the time with the work spread over all of them."""
 
     busy_us: int
     signatures: int
@@ -289,8 +295,8 @@ class Agreed(Record, frozen=True, tag="agreed"):
 
 
 class Repeated(Record, frozen=True, tag="repeated"):
-    """In the skipped time since ``since_us``, the messages and work of ``records`` would have
-    occurred ``times`` times. For subscribers to those record types only."""
+    """The simulator has skipped an idle period that began at ``since_us``, in which ``records``
+    would have occurred ``times`` times. Emitted only if something subscribes to their types."""
 
     since_us: int
     times: int

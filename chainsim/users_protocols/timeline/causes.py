@@ -1,7 +1,9 @@
-"""Ranks the steps that explain a violation, for the short timeline that is shown by default.
+"""Picks the steps of a failed run that best explain the failure, for a short timeline.
 
-Both rankings yield groups of steps, the most telling first. A group is shown whole or not at all,
-so that a reader who counts the votes of a quorum sees all of them.
+A *step* is one event at one node (its ``lane``), with the effects that the node produced.
+``behind`` ranks the steps that led to a wrong decision, and ``during_stall`` those of a run that
+stopped making progress. Both yield groups of steps, the most relevant first. A group is shown in
+full or not at all, so that a reader who counts the votes of a quorum sees all of them.
 """
 
 from __future__ import annotations
@@ -17,7 +19,8 @@ from chainsim.users_protocols.timeline.steps import LEADERSHIP, OUTAGES, Timelin
 NEAR: Final = 1
 RELATED: Final = 2
 FAR: Final = 6
-"""The distances from a step to those that explain it; see ``_reasons``."""
+"""How far a cause counts as lying from the step that it explains. Distances add up along a chain of
+causes, and steps are shown in order of their total distance from the violation."""
 MAX_COPIES: Final = 2
 """The number of messages from one peer that are shown among the votes for a step."""
 
@@ -25,16 +28,19 @@ MAX_COPIES: Final = 2
 def behind(
     steps: list[TimelineStep], ends: list[TimelineStep], index: int
 ) -> Iterator[list[TimelineStep]]:
-    """Yield the violating steps ``ends`` with their votes, then their causes, nearest first.
+    """Yield the steps ``ends`` in which the violation happened, and then their causes, nearest
+    first. Each comes with the votes that led to it.
 
-    ``index`` is the log position that they decide, or 0.
+    ``index`` is the log position that ``ends`` decide, or 0.
     """
     numbered = {step.number: step for step in steps}
     voters = [{vote.event.peer for vote in (*_votes(steps, end), end)} for end in ends]
+    # The peers that voted for each of several conflicting decisions.
     suspects = set.intersection(*voters) if ends[1:] else set()
+    # A shortest-path search over (distance, -step number), so that later steps win ties.
     queue = [(0, -end.number) for end in ends]
     queue += [(NEAR, -_proposal(steps, end, index)) for end in ends]
-    # A node may only have been told the outcome, so the sender's reasons matter too.
+    # A node may only have been told of the decision, so also follow the step that sent the message.
     queue += [(RELATED, -end.cause) for end in ends]
     heapq.heapify(queue)
     while queue and queue[0][0] <= FAR + NEAR:
@@ -65,28 +71,33 @@ def _proposal(steps: list[TimelineStep], end: TimelineStep, index: int) -> int:
 def _reasons(
     earlier: list[TimelineStep], votes: list[TimelineStep], suspects: set[str], index: int
 ) -> Iterator[tuple[int, int]]:
-    """Yield (distance, step number) for the causes of ``votes``; nearer ones are shown first.
-    Senders of a quorum's votes rank as far, except ``suspects``, who voted for both outcomes."""
+    """Yield (distance, step number) for the causes of a group of ``votes`` at one node.
+
+    These are the steps that sent the votes, and the node's last change of leader, restart and disk
+    write among its ``earlier`` steps. The senders of a whole quorum are mostly of little interest,
+    so they count as far, unless they are ``suspects``.
+    """
     for vote in votes:
         yield NEAR if len(votes) == 1 or vote.event.peer in suspects else FAR, vote.cause
     about = [
         step for step in earlier if not index or any(item.index == index for item in step.items)
     ]
-    for distance, whats, candidates in (
+    for distance, item_types, candidates in (
         (NEAR, LEADERSHIP, earlier),
         (RELATED, ("boot",), earlier[1:]),
         (RELATED, ("write", "replace"), about),
     ):
-        if last := next((step for step in reversed(candidates) if step.has(*whats)), None):
+        if last := next((step for step in reversed(candidates) if step.has(*item_types)), None):
             yield distance, last.number
 
 
 def _votes(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
-    """The earlier steps in which a node received votes that match the message of ``step``.
+    """The earlier steps in which the same node received votes like the message of ``step``.
 
-    Votes match by term and index and, unless the step decides, by kind. If a decision then lacks a
-    majority, each other peer's last vote in that term is added, as Raft's replies are cumulative.
-    A message that names a value is not.
+    Votes match if they have the same term and index. They must also be of the same kind, unless the
+    step makes a decision. In Raft, a reply for a later index also confirms earlier ones. So if the
+    matching votes of a decision are no majority, the other peers' last replies in that term are
+    added, provided that such replies name no particular value.
     """
     event, decides = step.event, step.has("decide")
     if event.what != "receive":
@@ -112,8 +123,8 @@ def _votes(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
 def during_stall(steps: list[TimelineStep], index: int, node: str) -> Iterator[list[TimelineStep]]:
     """Yield the first and last step of a stall, then the latest example of each kind of step.
 
-    Examples alternate between the stuck ``node``, the undecided ``index``, lost messages, outages
-    and elections, and all other steps.
+    The examples are taken in turn from five topics: the stuck ``node``, the undecided log position
+    ``index``, lost messages, outages and elections, and all steps.
     """
     yield [steps[0], steps[-1]]
     topics: tuple[Callable[[TimelineStep], bool], ...] = (
@@ -131,4 +142,5 @@ def during_stall(steps: list[TimelineStep], index: int, node: str) -> Iterator[l
     ):
         for step in filter(None, row):
             votes = _votes(steps, step) if step.event.index == index else []
+            # Show the example with its votes, but only the last one from each peer.
             yield [*{vote.event.peer: vote for vote in (*votes, step)}.values()]

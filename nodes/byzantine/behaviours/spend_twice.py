@@ -1,7 +1,9 @@
 """A coalition takes the lead, and forks the ledger between two payments of one payer.
 
-It keeps the payer's next payment out until a second one arrives. Some honest validators then get
-the second in place of the first. The coalition attacks only this one pair.
+This is a double-spending attack by Byzantine validators, the coalition's *members*. They hold back
+a payer's next payment until a second one arrives, and then *split* a block: some honest validators
+get a version with the first payment, and the others a version with the second. The coalition
+attacks only this one pair of payments.
 """
 
 from __future__ import annotations
@@ -29,11 +31,13 @@ MAX_REMEMBERED: Final = 4_096
 class SpendTwice(Coalition, Rewriter):
     """Keeps a payer's first payment out until a second one arrives, and then splits one block.
 
-    The fewest honest validators that make a quorum with the members are the *victims*. Their block
-    has the second payment in place of the first. The leading member sends each side the votes of
-    all members for its block. With 2Q - n members both blocks are decided, and rule 34 convicts
-    the signers. The members try again in each view until a payment is executed. Then they stay
-    with the larger side, and let payments pass.
+    The *victims* are the fewest honest validators that make a quorum together with the members.
+    They get the block with the second payment. The leading member sends each side the votes of all
+    members for that side's block. With n validators and a quorum of Q, it takes 2Q - n members to
+    get both blocks decided; their conflicting votes are then proof of their guilt.
+
+    The members try again in each view until one of the payments is executed. After that they follow
+    the chain of the larger side, and hold back no more payments.
     """
 
     NAME = "spend-twice"
@@ -59,6 +63,7 @@ class SpendTwice(Coalition, Rewriter):
         """The versions of the last block that this member has split itself."""
 
     def opposes(self, request: Request) -> bool:
+        """The coalition also keeps out any request that would remove one of its members."""
         return self.removes_member(request)
 
     def skips_honest_leaders(self, view: View) -> bool:
@@ -88,7 +93,7 @@ class SpendTwice(Coalition, Rewriter):
         return [payment for payment in targets if payment.digest not in self._executed]
 
     def _hold(self, payment: Request) -> list[Request]:
-        """Note a payment; return its payer's two payments in their order, once there are two."""
+        """Hold back a payment. Once its payer has two, return both in order of request number."""
         held = self._payments.setdefault(payment.sender, {})
         if len(held) < 2:
             held.setdefault(payment.number, payment)
@@ -106,7 +111,7 @@ class SpendTwice(Coalition, Rewriter):
         return done
 
     def _forget(self, executed: Batch) -> None:
-        """Stop holding the executed payments. After a split, the first of them ends the attack."""
+        """Stop holding the executed payments. If a block was split, the attack is then over."""
         for payment in filter(self.is_target, executed.requests):
             self._is_over = self._split is not None
             remember(self._executed, payment.digest, None, MAX_REMEMBERED)
@@ -120,7 +125,7 @@ class SpendTwice(Coalition, Rewriter):
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if isinstance(message, CertifiedBatch) and self._split is not None:
-            # The proof that one version is decided would take the victims off the other.
+            # Withhold the proof that one version is decided: the victims would abandon theirs.
             return [] if message.sequence == self._split.sequence else [message]
         if not isinstance(message, Proposal | Vote):
             return [message]
@@ -131,7 +136,8 @@ class SpendTwice(Coalition, Rewriter):
         if split is None or (message.epoch, message.slot()) != (split.epoch, split.slot()):
             return [message]
         if self._versions is None or split.sender != self.attacker.id:
-            # A validator keeps only a member's first vote, so none may overtake the leader's.
+            # Only the leader sends the members' votes for a split block; other members send theirs
+            # only to it. A validator keeps a sender's first vote, which might be the wrong version.
             return [message] if to == split.sender else []
         if not is_own:
             return []  # relaying would show one side what the other has
@@ -147,7 +153,8 @@ class SpendTwice(Coalition, Rewriter):
         return not self._is_over and self._turn_of(proposal) > self._turn_of(self._split)
 
     def _turn_of(self, proposal: Proposal) -> tuple[int, Sequence, View]:
-        """A key that grows with each change of the leader."""
+        """Return a sort key that grows with each change of leader. It includes the height if the
+        protocol counts views from 0 again after each block, as QBFT does."""
         height = proposal.sequence if self.attacker.protocol.rounds else 0
         return proposal.epoch, height, proposal.view
 
@@ -170,8 +177,8 @@ class SpendTwice(Coalition, Rewriter):
         return replace(batch, requests=tuple(requests))
 
     def _victims(self) -> list[NodeId]:
-        """The honest validators that get the rival block. All of them must vote for it, so they are
-        those that were heard from last."""
+        """Choose the honest validators that get the rival block. The attack needs all of their
+        votes, so take those heard from most recently, which are the likeliest to be running."""
         committee, members = self.attacker.committee, self.members
         honest = [id_ for id_ in committee.ids if id_ not in members]
         honest.sort(key=lambda id_: self._heard_us.get(id_, -1))

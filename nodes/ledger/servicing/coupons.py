@@ -5,6 +5,9 @@ each account's amount. The central bank declares a coupon on or after its paymen
 debits the issuer by exactly the sum credited, either at once or in *pages*: several transactions
 that each pay some accounts, in order of id. The coupon stores the last account paid, so no account
 is paid twice.
+
+Each transaction type has a ``Body`` class and a handler. The upper-case class attributes, which
+``Body`` documents, tell reports how to classify and word it. ``_e4`` means four implied decimals.
 """
 
 from __future__ import annotations
@@ -65,10 +68,8 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
         raise Refused(E_TERMS, f"{series.id} has {len(coupons)} coupons")
     if any(fixing.number == body.number for fixing in fixings):
         raise Refused(E_DUP, f"coupon {body.number} of {series.id} is fixed")
-    start, record_date = (
-        periods(series)[body.number - 1].start,
-        coupons[body.number - 1].record_date,
-    )
+    start = periods(series)[body.number - 1].start
+    record_date = coupons[body.number - 1].record_date
     if ctx.today() > record_date:
         raise Refused(E_LATE, f"its record date was {record_date}")
     if (start - ctx.today()).days > MAX_FIXING_LEAD_DAYS:
@@ -150,7 +151,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
         withheld = tax.withhold(ctx, series, account, amount)
         frozen = tax.net_part(frozen, amount, withheld)
         credit(ctx, series, account, amount - withheld, frozen, orders)
-        income.forget(account)
+        income.forget(account)  # delete its record-date data, which has served its purpose
     coupon = replace(coupon, paid=coupon.paid + total, last=page[-1][0] if page else coupon.last)
     ctx.note("series", series.id)
     ctx.note("coupon", coupon.number)
@@ -188,10 +189,11 @@ def credit(
     frozen: int,
     orders: tuple[Order, ...],
 ) -> None:
-    """Pay an account's income ``amount``, of which ``frozen`` stays in it under freeze ``orders``.
+    """Credit a coupon of ``amount`` to a holder. The part ``frozen`` was earned on frozen bonds, so
+    it is frozen too, under the same freeze ``orders``.
 
-    The orders share ``frozen`` in proportion to the amounts that they froze; the oldest takes the
-    remainder of the rounding.
+    Each order covers a share of ``frozen`` in proportion to the bonds that it froze. The oldest
+    order also gets the remainder from rounding.
     """
     if amount - frozen:
         ctx.post(income_account(ctx, account), series.currency, "free", amount - frozen)
@@ -209,7 +211,9 @@ def credit(
 def _finish(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
     """Mark a fully paid coupon as complete and advance the series to its next coupon."""
     series = income.series
-    if series.underlying:  # rules version 1 let an auction set the rental after the declaration
+    # For a sukuk, version 1 of the ledger's rules let an auction change the rental after its
+    # declaration, so the declared total may be out of date.
+    if series.underlying:
         coupon = replace(coupon, total=coupon.paid)
     assert coupon.paid == coupon.total, "holdings at a record date don't change any more"
     for account in list(ctx.group("recorded", series.id, str(coupon.number))):

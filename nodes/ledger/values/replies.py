@@ -1,8 +1,9 @@
 """The reply table, which keeps a request from executing twice: used request numbers and replies.
 
-PBFT rule 30: each party has a window of w numbers up to the highest used one. Inside the window
-each number executes once, in any order; below it, none does. A repeated request gets the first
-reply again. The table has a hash tree of its own, whose root goes into checkpoints (rule 9).
+Each party (a sender of transactions) numbers its requests. The table remembers a *window* of the
+``width`` numbers up to the party's highest used one. Inside the window, each number executes once,
+in any order, and a repeated request gets the first reply again. Numbers below it never execute.
+The table has a hash tree of its own, whose root goes into checkpoints.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """Reads a market's holidays from a table with a column of dates, or from a bare list of dates.
 
-A scenario names the file in ``genesis.calendar``. The option ``where`` can select a region. Other
-columns must be explained by options, because they may limit which rows apply; only a single column
-of the holidays' names needs none, whatever its header.
+A scenario names the file in ``genesis.calendar``, with options such as ``where``, which selects
+rows (for example of one region). An unknown column may mean that some rows aren't holidays of this
+market, so the user must filter by it or list it in the option ``ignore``. The exception is one
+column that evidently has the holidays' names.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ _COLUMNS: Final = (
         meaning="its last day",
     ),
 )
-_OF_KIND: Final = re.compile(r"\b(types?|typ|tipo|kind|category|status|class)\b")
+_KIND_HEADER: Final = re.compile(r"\b(types?|typ|tipo|kind|category|status|class)\b")
+"""Matches the header of a column that gives the kind of holiday, such as "public" or "optional"."""
 _NAMES: Final = (
     r"((public|bank) )?holidays?( name| description)?|((local|english) )?name|event|occasion|title"
     r"|summary|(week ?)?days?( name| of( the)? week)?|month|year"
@@ -57,10 +59,12 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     try:
         header = find(sheets, _COLUMNS, options)
     except FileError as error:
-        bare = _bare_list(sheets, has_remedy=isinstance(error, OptionNeeded))
+        bare = _bare_list(sheets, may_be_table=isinstance(error, OptionNeeded))
         if bare is None:
             raise
         header = bare
+    # Filter by regions here, because a cell such as "national" matches every region. The table
+    # reader applies the other filters.
     chosen = _chosen_regions(header, options)
     others = {name: wanted for name, wanted in options.where.items() if name not in chosen}
     parsed = table.read(header, _COLUMNS, replace(options, where=others))
@@ -75,12 +79,13 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     summary.rows = len(records)
     summary.hidden_lines &= {record.line for record in records}
     parsed = replace(parsed, records=tuple(records))
+    # Refuse the remaining columns, unless they are harmless or the user has chosen to ignore them.
     harmless = [_NAMES]
     naming = [header for index, header in parsed.unread.items() if _names_holidays(parsed, index)]
     if len(naming) == 1:  # A second such column may name regions.
         harmless.append(re.escape(words(naming[0])))
     for index in account_for(parsed, _COLUMNS, options, harmless="|".join(harmless)):
-        _doubt_flag(parsed, index, options)
+        _warn_of_yes_no_column(parsed, index, options)
 
     def days_of(record: Record) -> Days:
         if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
@@ -98,7 +103,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
         return list(span(first, last, record.line))
 
     entries = converted(parsed, days_of, options, records)[0]
-    # Most holidays last one day, so a calendar without any probably names the day after each.
+    # Most holidays last one day. If none does, the end dates are probably exclusive.
     if options.ends is None and all(len(entry) > 1 for entry in entries):
         cause = "no holiday ends on its first day, and each end date is taken to be closed too"
         question = 'if it is, write "inclusive"; if it is the day after the holiday'
@@ -113,11 +118,13 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
 
 
 def _names_holidays(parsed: Table, index: int) -> bool:
-    """Whether an unread column has the holidays' names, in any language. Most names occur once a
-    year, perhaps on several days in a row, whereas kinds and regions recur."""
+    """Guess from its values whether an unused column has the holidays' names, in any language.
+
+    A name occurs once a year, perhaps on consecutive days, whereas kinds and regions recur.
+    """
     header, rows = parsed.unread[index], list(_dated(parsed, list(parsed.records), index))
     cells = [cell for cell, _ in rows]
-    if _OF_KIND.search(words(header)) or regions.names_regions(header, cells):
+    if _KIND_HEADER.search(words(header)) or regions.names_regions(header, cells):
         return False
     for cell in cells:
         if not any(map(str.isalpha, cell)) or regions.is_code(cell) or regions.is_all(cell):
@@ -127,26 +134,26 @@ def _names_holidays(parsed: Table, index: int) -> bool:
     is_flag = len(set(cells)) <= 2 and len(set(in_year)) < len(rows)
     if is_flag or all(map(weekdays_named, cells)):
         return False
-    # At least three quarters of the runs of equal cells must be the only such run in their year.
+    # Count consecutive equal cells as one holiday. At least 3/4 of those must be distinct.
     return 4 * len(set(in_year)) >= 3 * len(list(groupby(in_year)))
 
 
-def _doubt_flag(parsed: Table, index: int, options: Reading) -> None:
-    """Warn of an unread column with two values, unless they only repeat a part of the date."""
+def _warn_of_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
+    """Warn of an unused column with exactly two values, which may tell holidays from other days.
+    A column that only repeats the date's year, month or weekday gets no warning."""
     rows, header = list(_dated(parsed, list(parsed.records), index)), parsed.unread[index]
     values = sorted({cell.casefold() for cell, _ in rows})
     repeats_date = all(cell.title() in f"{day:%Y %B %b %A %a}".split() for cell, day in rows)
     if len(values) == 2 < len(rows) and not repeats_date:
         if WEEKDAY_HEADER.fullmatch(header) and all(map(weekdays_named, values)):
-            return  # these are compared with their dates instead
+            return  # weekday names, which are checked against the dates elsewhere
         cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
         question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
         options.warn(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
 
 
 def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
-    """Yield (line, description) for the first two weeks without a business day, if there are
-    any."""
+    """Yield (line, description) for the first two-week period without a business day, if any."""
     lines = {day.toordinal(): line for day, line in days}
     for day, line in sorted(days):
         weekdays = (n for n in range(14) if (day.weekday() + n) % 7 not in options.weekend)
@@ -163,19 +170,23 @@ def _dated(parsed: Table, records: list[Record], index: int) -> Iterator[tuple[s
 
 
 def _chosen_regions(header: Header, options: Reading) -> dict[str, int]:
-    """The indexes of the region columns that the option ``where`` filters by."""
+    """Return header -> column index for the filters in ``where`` that select regions."""
     rows, chosen = header.sheet.rows[header.index + 1 :], {}
     for name in options.where:
         for index in (n for n, cell in enumerate(header.title) if same(cell, name)):
             cells = [str(row.cells[index]) for row in rows if index < len(row.cells)]
-            has_general = not _OF_KIND.search(words(name)) and any(map(regions.is_all, cells))
+            has_general = not _KIND_HEADER.search(words(name)) and any(map(regions.is_all, cells))
             if has_general or regions.names_regions(name, cells):
                 chosen[name] = index
     return chosen
 
 
-def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
-    """Detect a headerless list with one date per row below any titles. Raises ``FileError``."""
+def _bare_list(sheets: list[Sheet], *, may_be_table: bool) -> Header | None:
+    """Recognise a list of dates without a header row, and make up a ``Header`` for it.
+
+    Returns None if there is no such list. A row with two dates raises ``FileError``, unless
+    ``may_be_table`` says that an option could name the columns instead.
+    """
     for sheet in sheets:
         dates = [[n for n, cell in enumerate(row.cells) if _is_date(cell)] for row in sheet.rows]
         first = next((index for index, indexes in enumerate(dates) if indexes), None)
@@ -183,7 +194,7 @@ def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
         if first is None or any(re.search(r"(?<!\d)\d\d?(?!\d)", text) for text in above):
             continue  # a line with a day number is an unreadable date, not a title
         for row, date_indexes in zip(sheet.rows, dates, strict=True):
-            if len(date_indexes) > 1 and first and has_remedy:
+            if len(date_indexes) > 1 and first and may_be_table:
                 return None  # a table whose headers are unknown
             if len(date_indexes) > 1:
                 text = 'a second date; put one in each row, or add the header "date, end date"'
@@ -194,7 +205,8 @@ def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
 
 def _is_date(cell: Cell) -> bool:
     try:
-        Dates((str(cell), "31/1/2000"), None).date(str(cell))  # day first, unless it can't be
+        # The second date makes the parser read the day first, unless the cell rules that out.
+        Dates((str(cell), "31/1/2000"), None).date(str(cell))
     except Unclear as error:
         return isinstance(error, AmbiguousOrder)
     return True

@@ -1,11 +1,12 @@
 """Checks the *fault budget*: a scenario may make at most f validators Byzantine.
 
 More are allowed only in a *control run*, which doesn't expect safety to hold. The budget is checked
-before the run for every planned committee (validator set), because a removal can lower f. A
-protocol with the fault model ``crash`` tolerates no Byzantine validator.
+before the run for every planned committee (validator set), because a removal can lower f. Besides
+misbehaving, a validator counts as Byzantine if it loses synced data, or if its clock is wrong by
+more than the *drift bound*, ``CLOCK_DRIFT_US``. The fault model ``crash`` allows no Byzantine node.
 
 A fault names its nodes by *selectors*: ids, or words such as ``primary`` and ``random:2`` that pick
-nodes during the run.
+nodes during the run. ``whole(x)`` is False if a part of x failed to parse; such values are skipped.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report the first planned committee that may have more than f Byzantine validators."""
-    # A change by an option or in the dashboard, which sets `set_aside`, may exceed the budget.
-    # A violation of safety then fails the run.
+    # `set_aside` marks a scenario that the user changed by an option or in the dashboard. Such a
+    # change may exceed the budget; the run then fails if safety really is violated.
     if scenario.expect.safety != "holds" or scenario.expect.set_aside is not None:
         return
     if declared(scenario).fault_model == "crash":
@@ -70,9 +71,9 @@ def within_fault_budget(scenario: Scenario) -> Scenario:
 def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
     """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19).
 
-    The random search (``explore``) counts such validators against f in advance. Restarts that a
-    scenario lists are counted during the run, which shows whether the validators had signed
-    anything.
+    Such a validator may contradict its earlier votes, so the random search (``explore``) counts it
+    against f. This module doesn't: for a written scenario, only the run shows whether the validator
+    had voted at all.
     """
     if conduct(scenario).remembers_votes:
         return False
@@ -87,29 +88,30 @@ def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
 
 
 def hostile_count(scenario: Scenario, members: Collection[str] | None = None) -> tuple[int, str]:
-    """The maximum number of Byzantine members, and the path of the fault that reaches it.
+    """Return how many members the faults may make Byzantine, and the path (such as "faults[2]") of
+    the last fault that raises that number.
 
     ``members`` defaults to the first committee. Nodes selected at run time are assumed distinct.
     """
     validators = seats(scenario)
     committee = {v.id for v in validators} if members is None else set(members)
-    apart = committee.intersection(clocks_apart(scenario))
+    drifted = committee.intersection(clocks_apart(scenario))
     f = max_faulty(len(validators), declared(scenario).fault_bound)
     named: set[str] = set()
     unnamed = highest = 0
     path = "faults"
-    for place, fault in entries("faults", scenario.faults, Fault):
+    for fault_path, fault in entries("faults", scenario.faults, Fault):
         if not whole(fault) or not (is_foreseen(fault) or fault.makes_hostile()):
             continue
         for selector in fault.selectors():
             ids = selected(scenario, selector)
             if ids is None:
-                unnamed += _unnamed(selector, f) * _windows(fault, scenario)
+                unnamed += _picked_count(selector, f) * _occurrences(fault, scenario)
             else:
-                named |= (apart if is_foreseen(fault) else committee).intersection(ids)
+                named |= (drifted if is_foreseen(fault) else committee).intersection(ids)
         count = min(len(named) + unnamed, len(committee))
         if count > highest:
-            highest, path = count, place
+            highest, path = count, fault_path
     return highest, path
 
 
@@ -117,10 +119,11 @@ def selected_count(scenario: Scenario, selector: str) -> int:
     """The number of ledger nodes that a selector picks at one time."""
     if (ids := selected(scenario, selector)) is not None:
         return len(ids)
-    return _unnamed(selector, max_faulty(len(seats(scenario)), declared(scenario).fault_bound))
+    f = max_faulty(len(seats(scenario)), declared(scenario).fault_bound)
+    return _picked_count(selector, f)
 
 
-def _unnamed(selector: str, f: int) -> int:
+def _picked_count(selector: str, f: int) -> int:
     """The number of validators that a ``primary`` or ``random:`` selector picks."""
     if selector == "primary":
         return 1
@@ -128,7 +131,7 @@ def _unnamed(selector: str, f: int) -> int:
     return f if count == "f" else int(count)
 
 
-def _windows(fault: Fault, scenario: Scenario) -> int:
+def _occurrences(fault: Fault, scenario: Scenario) -> int:
     """The number of times that a fault begins; each time may select different nodes."""
     if fault.every is None or fault.at is None:
         return 1
@@ -160,6 +163,7 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
         return ()
     nodes = all_ledger_nodes(scenario)
     spans = [(_begins_us(fault), _ends_us(fault, scenario.duration), fault) for fault in faults]
+    # Errors change linearly, so it is enough to look at the moments when a fault begins or ends.
     moments = {at_us for begins, ends, _ in spans for at_us in (begins, ends)}
     drifted: dict[str, None] = {}
     for at_us in sorted(moments):
@@ -170,7 +174,7 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
                 for selector in fault.selectors():
                     for node in selected(scenario, selector) or ():
                         errors[node] += error_us
-        drifted.update(dict.fromkeys(_apart(errors)))
+        drifted.update(dict.fromkeys(_outliers(errors)))
     return tuple(drifted)
 
 
@@ -183,13 +187,13 @@ def total_clock_error_us(scenario: Scenario) -> int:
     )
 
 
-def _apart(errors: dict[str, int]) -> list[str]:
+def _outliers(errors: dict[str, int]) -> list[str]:
     """The nodes whose clocks are beyond the drift bound from the time that most clocks show."""
 
-    def agree(clock_us: int) -> int:
+    def clocks_near(clock_us: int) -> int:
         return sum(abs(error_us - clock_us) <= CLOCK_DRIFT_US for error_us in errors.values())
 
-    middle_us = max(sorted({0, *errors.values()}, key=abs), key=agree, default=0)
+    middle_us = max(sorted({0, *errors.values()}, key=abs), key=clocks_near, default=0)
     return [id_ for id_, error_us in errors.items() if abs(error_us - middle_us) > CLOCK_DRIFT_US]
 
 
@@ -205,6 +209,7 @@ def _ends_us(fault: Fault, duration_us: int) -> int:
 
 
 def _error_us(fault: Fault, elapsed_us: int) -> int:
+    """A clock's error ``elapsed_us`` into a fault: its jumps (``Step``) plus drift (``Pace``)."""
     return sum(
         primitive.by_us
         if isinstance(primitive, Step)

@@ -1,5 +1,4 @@
-"""Warns of a *programme* (an auction that repeats) that settles before a redemption on the same
-day.
+"""Warns if a repeating auction (a *programme*) settles before that day's redemption.
 
 Bidders often pay for a new series of bills with the cash from a maturing one. That fails if the
 auction settles earlier in the day than the old series is redeemed.

@@ -1,12 +1,11 @@
-"""Computes the ids, dates and terms of the later auctions of a *programme*, an auction that
-repeats.
+"""Computes the ids, dates and terms of the auctions in a *programme*: an auction that repeats.
 
-Each auction issues a new *series* (one bond or bill), which is a copy of the first with later
-dates.
+Each later auction issues a new *series* (a bond or bill): a copy of the first, with later dates.
 
-The settlement days are a fixed number of weeks apart. One that is closed moves to the next business
-day, as a redemption does, and its auction is held the usual number of business days before it. So a
-bill that matures on a day of issue still does so after a holiday has moved both.
+Settlement days are a fixed number of weeks apart. If one falls on a holiday, it moves to the next
+business day, and the auction is held the usual number of business days before that. Redemptions
+move in the same way. So if an old bill matures on the day on which a new one is issued, a holiday
+doesn't separate the two.
 """
 
 from __future__ import annotations
@@ -41,6 +40,7 @@ def copy_of(first: SeriesSpec, id_: str) -> SeriesSpec:
     """A series with the terms and dates of ``first``, but without its name and ISIN."""
 
     def in_own_units(table: S, *fields: str) -> S:
+        """Rewrite amounts such as "100 FIRST-ID" in the given fields to name the copy."""
         for field in fields:
             if (text := getattr(table, field)) and (old := parse_amount(text)).asset == first.id:
                 table = replace(table, **{field: show_amount(Amount(old.minor, id_))})
@@ -71,8 +71,8 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
     timetable: Timetable
 
     def auction(self, number: int) -> Auction:
-        """The auction with this number. Each step keeps its clock time, and its distance in
-        business days from the opening."""
+        """The auction with this number. Each of its ``TIMES`` has the same time of day as in the
+        first auction, and lies the same number of business days after the opening."""
         first, timetable, closed = self.first, self.timetable, self.timetable.closed
         opens = business_days_before(self._settlement(number), _lag(first), closed)
         times_us = {}
@@ -86,10 +86,10 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
         return replace(first, id=id_, series=series, repeat=None, copy_of=first.id, **times_us)
 
     def dated(self, series: SeriesSpec, number: int) -> SeriesSpec:
-        """Move a copy of the first series to the dates of the auction with this number.
+        """Give ``series``, a copy of the first, the dates that belong to the auction ``number``.
 
-        A bill is priced by its actual days, so its dates move off closed days. Other instruments
-        keep regular dates, on which their coupons and tenors depend; only their payments move.
+        A bill is priced by its actual number of days, so its dates are moved to business days.
+        Other instruments keep unadjusted dates, from which their coupons are computed.
         """
         if series.issue_date is None or series.maturity_date is None:
             return series  # a metal, which the ledger doesn't auction
@@ -99,13 +99,13 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
         if series.instrument == "bill":
             rule = (series.terms.business_day if series.terms else None) or "following"
             issue, maturity = payment_day(issue, closed), payment_day(maturity, closed, rule)
-        # A term of whole months stays so, except for "mtb" (Market Treasury Bills).
+        # Keep a term of whole months, except for Market Treasury Bills ("mtb").
         elif series.instrument != "mtb" and add_months(start, months) == end:
             maturity = add_months(issue, months)
         if (terms := series.all_terms()) and (first := terms.first_coupon_date):
             lead = 12 * (first.year - end.year) + first.month - end.month
-            # A first coupon that is whole months before maturity stays so, or else the last coupon
-            # period would be irregular.
+            # If the first coupon is a whole number of months before maturity, keep that distance.
+            # Otherwise the last coupon period would become irregular.
             if shift_months(end, lead, bool(terms.month_end)) == first:
                 first = shift_months(maturity, lead, bool(terms.month_end))
             else:

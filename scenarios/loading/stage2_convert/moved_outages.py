@@ -24,10 +24,11 @@ from scenarios.values.units import parse_moment, show_duration
 
 
 def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:
-    """The scenario under overrides of its faults' ``node``, ``nodes``, ``at`` and ``for``.
+    """Apply overrides of the faults' ``node``, ``nodes``, ``at`` and ``for`` to a scenario.
 
-    None if it must be loaded in full instead, which also reports errors: for other overrides, other
-    faults than outages, times on closed days, and invalid values.
+    Returns None if the caller must load the file in full instead, which also reports any errors.
+    That is so if there are other overrides, faults that aren't outages, times on days when the
+    market is closed, or invalid values.
     """
     if not all(fault.OUTAGE for fault in scenario.faults):
         return None
@@ -44,14 +45,14 @@ def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario 
                 return None
     timetable = timetable_of(scenario, drawn=False)
 
-    def plain(unit: str, value: Any, _path: str) -> Any:
+    def elapsed_time(unit: str, value: Any, _path: str) -> Any:
         """Convert a date and time on a business day to the time since the run's start."""
         moment = parse_moment(value) if unit == "time" else None
         if moment is None or not is_business_day(moment.date(), timetable.closed):
             return value
         return show_duration(timetable.time_of(moment))
 
-    converter = Converter({Fault: FAULTS}, plain)
+    converter = Converter({Fault: FAULTS}, elapsed_time)
     faults = tuple(converter.struct(Fault, table) for table in tables)
     if converter.errors:
         return None

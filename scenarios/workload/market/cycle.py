@@ -44,8 +44,8 @@ class Feature(msgspec.Struct, frozen=True):
     succeeds: bool = True
     """False if the ledger must refuse every transaction of this generator."""
     since: int = RULES_V1
-    """The first version of the ledger's rules under which the generator is chosen by default.
-    Scenarios with older rules thus keep their random plans."""
+    """The first version of the ledger's rules under which the generator is used by default. Adding
+    a generator thus doesn't change the transactions that an older scenario's seed produces."""
 
 
 class Cycle:
@@ -112,7 +112,7 @@ class Cycle:
         """Add a transaction and advance a round. At random, also send it altered, early, twice, or
         while one of the traders in ``affects`` is restricted."""
         plan, draft = self.plan, Draft(sender, body, cosigners)
-        # If a pause has just ended, also try the transaction during that pause.
+        # If the ledger was paused in the last two rounds, sometimes try the transaction then too.
         if self.round - 2 in plan.paused and self.round - 1 in plan.paused and self.misses():
             plan.add(self.round - 2, draft)
         steps = [draft]
@@ -153,7 +153,8 @@ class Cycle:
         return tx.Money(self.plan.genesis.currency, minor)
 
     def fund(self, account: str, minor: int, currency: str = "") -> bool:
-        """Reserve cash from an account's opening balance, or else plan a mint and return True."""
+        """Make sure that an account has ``minor`` units of cash for a deal. Set them aside from its
+        opening balance, or else add a transaction that mints them. Return whether it minted."""
         currency = currency or self.plan.genesis.currency
         participants, key = self.plan.participants, (account, currency)
         if participants.unspent.get(key, 0) >= minor:

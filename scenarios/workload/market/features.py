@@ -1,7 +1,7 @@
 """The registry of the generators with which the ``market`` workload fuzzes the ledger.
 
-A *feature* is a generator of one kind of deal, such as auctions, with the transaction types that it
-sends and the parties that it needs in the genesis (the ledger's initial state).
+A *feature* generates one kind of market activity, such as auctions. It declares the transaction
+types that it sends, and the parties that it needs in the genesis (the ledger's initial state).
 
 To generate a new type of transaction, send it from a generator and list it in the ``FEATURES`` of
 that module. ``near_misses`` then makes invalid variants of it too. A new instrument needs an entry
@@ -71,8 +71,8 @@ FEATURES: Final[dict[str, Feature]] = {
     **parties.FEATURES,
     **governance.FEATURES,
 }
-"""The features by name. Deals are planned in this order: holidays and a pause come first, because
-the other deals must avoid them."""
+"""The features by name, in the order in which they generate their transactions. Holidays and pauses
+of the whole ledger come first, because all other activity must be scheduled around them."""
 
 _HOLDING: Final = "a holding of a series"
 _SKIPPED_WITHOUT: Final = {
@@ -82,18 +82,20 @@ _SKIPPED_WITHOUT: Final = {
     "credit": ("credit", _HOLDING),
     **{name: (name, _HOLDING) for name in ("transfers", "trades", "fails", "buybacks", "tenders")},
 }
-"""For each generator that has an optional part: that part, and what genesis needs for it."""
+"""Feature -> (an optional part of it, the key in ``NEEDS`` without which that part is skipped)."""
 
 
 def open_days(plan: Plan) -> None:
-    """Plan that the central bank opens each business day, and then fixes its exchange rates."""
-    sbp = plan.participants.sbp
+    """Generate the central bank's transactions that open each business day and fix its exchange
+    rates. Now and then (``cycle.misses``) a fixing is deliberately too early, missing or
+    invalid."""
+    sbp = plan.participants.sbp  # the central bank
     for day in range(plan.days):
         cycle = Cycle(plan, day * ROUNDS_PER_DAY)
         cycle.put(sbp, tx.DayOpen(date=cycle.today))
         # The dollar costs 270 to 290 in the home currency; rates are in ten-thousandths.
         fixing = tx.FxFixing(date=cycle.today, rate_e4=plan.stream.between(2_700_000, 2_900_000))
-        if cycle.misses() and plan.one_in(3):  # it races with the opening, and may be lost
+        if cycle.misses() and plan.one_in(3):  # sent with the opening, so it may arrive too early
             cycle.add(sbp, fixing)
         elif not (cycle.misses() and plan.one_in(4)):  # a few days get no fixing at all
             cycle.wait()
@@ -119,7 +121,8 @@ def unmet(feature: Feature, participants: Participants) -> list[str]:
 
 
 def excluded(name: str, participants: Participants) -> Iterator[str]:
-    """Yield the part of a generator that genesis rules out, like "commodities (needs a vault)"."""
+    """Describe the feature ``name``, or a part of it, if the genesis lacks what it needs. Yields at
+    most one text, like "commodities (needs a vault)"."""
     if lacking := unmet(FEATURES[name], participants):
         yield f"{name} (needs {' and '.join(lacking)})"
     elif name in _SKIPPED_WITHOUT:

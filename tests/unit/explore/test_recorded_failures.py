@@ -139,33 +139,33 @@ def test_a_run_folder_with_another_violation_does_not_supply_the_faults(runs):
 def test_a_failure_is_dropped_only_if_its_scenario_passes_as_in_its_release(version, toml, stands):
     toml = resolved_toml(quick_base()) if toml == "valid" else toml
     recorded = Outcome(seed=0, found=(FORK,), scenario=toml, recorded_by=version)
-    judged = recorded_failures.rejudged(a_job(), recorded, Outcome(seed=0, found=()))
+    judged = recorded_failures.rejudge(a_job(), recorded, Outcome(seed=0, found=()))
     assert (judged.found, judged.recorded_by) == (((FORK,), version) if stands else ((), ""))
 
 
 def test_a_recorded_scenario_gets_the_behaviour_of_its_release():
     toml = resolved_toml(quick_base())
-    assert recorded_failures.rebuilt(toml, "0.14.0").as_release == "0.14.0"
+    assert recorded_failures.load_recorded(toml, "0.14.0").as_release == "0.14.0"
 
 
 def test_a_standing_stall_does_not_hide_a_new_fork_of_its_seed():
     recorded = Outcome(seed=0, found=(STALL,), recorded_by="0.15.0")
     drawn = Outcome(seed=0, found=(FORK,), scenario="its own")
-    judged = recorded_failures.rejudged(a_job(), recorded, drawn)
+    judged = recorded_failures.rejudge(a_job(), recorded, drawn)
     assert (judged.found, judged.scenario) == ((FORK, STALL), "its own")
 
 
 def test_a_failure_stands_as_recorded_even_if_a_new_draw_fails_alike():
     recorded = Outcome(seed=0, found=(FORK,), recorded_by="0.15.0")
     drawn = Outcome(seed=0, found=(FORK,), scenario="its own")
-    judged = recorded_failures.rejudged(a_job(), recorded, drawn)
+    judged = recorded_failures.rejudge(a_job(), recorded, drawn)
     assert (judged.found, judged.recorded_by) == (recorded.found, recorded.recorded_by)
 
 
 @pytest.mark.parametrize(("version", "found"), [(__version__, ()), ("0.16.0", ("determinism",))])
 def test_a_mismatch_of_two_executions_is_judged_again_only_by_its_own_version(version, found):
     recorded = Outcome(seed=0, found=(Found("determinism", "error", ""),), recorded_by=version)
-    judged = recorded_failures.rejudged(a_job(digests=True), recorded, Outcome(seed=0, found=()))
+    judged = recorded_failures.rejudge(a_job(digests=True), recorded, Outcome(seed=0, found=()))
     assert tuple(violation.check for violation in judged.found) == found
 
 

@@ -1,8 +1,8 @@
-"""Follows a run, and assembles the facts about a stall (an overlong wait) on demand.
+"""Records what validators do during a run, in order to describe a stall (an overlong wait).
 
-The liveness check uses this for *opaque* protocols, whose messages it can't read, in place of
-naming a cause. The raw material is the validators' *steps*: tuples (time, node, event, effects),
-one for each event that a node handled.
+The liveness check can't name the cause of a stall if it can't read the protocol's messages. It then
+reports facts instead: which faults were active, which timers fired, and which messages still flow.
+They come from the validators' *steps*: a tuple (time, node, event, effects) for each handled event.
 """
 
 from __future__ import annotations
@@ -77,16 +77,18 @@ class Collector:
         if self._activity.is_full:
             cluster = self._cluster
             waits = *cluster.requests.oldest(), *cluster.laggards()
+            # A wait begins with (node, request number).
             running = (wait[:2] for wait in waits if wait[0] in cluster.connectivity.running)
             starts_us = (self._progress_us(*wait) for wait in running)
             self._activity.trim(min(starts_us, default=cluster.block_us[cluster.top]))
 
     def _on_skip(self, record: Skipped) -> None:
-        if not record.node:  # idle time was skipped at all nodes, which would look like silence
+        if not record.node:  # the simulator skipped idle time; that gap would look like silence
             self._activity.steps = []
 
     def _progress_us(self, node: NodeId, number: int) -> int:
-        """The time of the last progress before a node's wait, at which its description starts."""
+        """The time from which to describe a wait. For a validator, that is when its latest block
+        was decided. For a client, it is the last block or its request, whichever came first."""
         cluster = self._cluster
         if node in self._context.honest:
             height = cluster.validators[node].height
@@ -95,7 +97,8 @@ class Collector:
         return min(decided_us, cluster.requests.sent.get(node, {}).get(number, decided_us))
 
     def snapshot(self, wait: Wait) -> Callable[[], StallFacts]:
-        """Note the present state, and return a function that derives all facts about it later."""
+        """Capture the present state, which is cheap. Return a function that does the slow analysis
+        of the steps, to be called only if the stall is reported."""
         cluster, steps = self._cluster, self._activity.steps
         from_us = self._progress_us(wait.node, wait.number)
         observed_us = steps[0][0] if steps else wait.now_us
@@ -116,10 +119,10 @@ class Collector:
             loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
             mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
         )
-        # If blocks are still being decided, only this node's wait is of interest; otherwise all
-        # are.
-        is_passed_over = state.decided_us >= recent_us or wait.node in self._context.honest
-        waiting = [(wait.node, wait.number)] if is_passed_over else cluster.requests.all()
+        # If the chain still grows, or a validator lags, only this node's wait matters. If the chain
+        # has stopped, look at the requests of all clients.
+        waits_alone = state.decided_us >= recent_us or wait.node in self._context.honest
+        waiting = [(wait.node, wait.number)] if waits_alone else cluster.requests.all()
         parties = self._context.clients
         undecided = {
             (parties[client], number)
@@ -129,6 +132,7 @@ class Collector:
         return partial(self._derive, state, wait, undecided, self._activity.snapshot())
 
     def _nodes(self, wait: Wait) -> Iterator[NodeFacts]:
+        """Yield the present state of each honest validator that runs."""
         for node, status in wait.statuses.items():
             if node in self._context.honest and node in self._cluster.connectivity.running:
                 replica = getattr(self._context.node_of(node), "replica", None)
@@ -143,6 +147,7 @@ class Collector:
     def _derive(
         self, state: StallFacts, wait: Wait, requests: Requests, read: Callable[[], list[Step]]
     ) -> StallFacts:
+        """Complete ``state`` with the facts from the steps that ``read`` returns."""
         steps, honest = read(), self._context.honest
         nodes, sync_us = [], 0
         for node in state.nodes:
@@ -157,7 +162,8 @@ class Collector:
         byzantine_steps = (
             step for step in steps if step[0] >= state.from_us and step[1] not in honest
         )
-        # A validator that boots repeats the claims of heights that are decided.
+        # Look for conflicting votes since the last block. Skip boots, at which a validator reports
+        # its votes for decided heights again.
         undecided = [
             step for step in steps if step[0] >= state.decided_us and type(step[2]) is not Boot
         ]
@@ -175,7 +181,7 @@ class Collector:
         )
 
     def _request(self, wait: Wait, requests: Requests, traffic: Traffic) -> RequestFacts | None:
-        """Describe who got the undecided ``requests``, and which messages carried them on.
+        """Describe which validators got the undecided ``requests``, and which messages named them.
 
         The protocol sees a batch of requests only as a *token*, a short string that stands for it.
         """
@@ -189,6 +195,7 @@ class Collector:
             and any((sent.sender, sent.number) in requests for sent in batch.requests)
         ]
         tokens = {token for _, token in submitted}
+        # If no message ever shows a token, the lack of these tokens would prove nothing.
         shows_tokens = any(traffic.carrying({token_of(batch.digest) for *_, batch in submissions}))
         carriers = tuple(traffic.carrying(tokens)) if shows_tokens else None
         return RequestFacts(len(requests), tuple(sorted({node for node, _ in submitted})), carriers)
@@ -206,8 +213,8 @@ def _elected(steps: Iterable[Step]) -> Nodes:
 
 
 def _acts(steps: Iterable[Step]) -> Iterator[ByzantineActs]:
-    """Group the trace's notes on Byzantine misbehaviour by node and by the kind of message that was
-    sent next."""
+    """Summarise the misbehaviour of Byzantine validators, by node and kind of message. Such a node
+    emits a note on each act, just before the message that the act affects, if there is one."""
     notes: dict[tuple[NodeId, str], list[tuple[int, str]]] = defaultdict(list)
     receivers: dict[tuple[NodeId, str], set[NodeId]] = defaultdict(set)
     for at_us, node, _, effects in steps:

@@ -1,8 +1,11 @@
-"""Draws two conditions at once, for bugs that neither exposes alone.
+"""Adds pairs of faults to a random scenario, to find bugs that need both at once.
 
-Each ``with_`` function may add faults to a scenario whose other faults are drawn already.
-Independent draws would almost never produce these combinations. A *change* names one alteration of
-a message field, such as "prepare.view=next", which the Byzantine behaviour ``wrong-field`` makes.
+Independent random faults would almost never produce these pairs. Each ``with_`` function gets a
+scenario whose other faults are already chosen, and sometimes adds its pair. ``draw`` has the random
+stream, the remaining budget of faulty validators, and the validators and protocol (``draw.cast``).
+
+A *change* names one alteration of a message field, such as "prepare.view=next", which the Byzantine
+behaviour ``wrong-field`` makes. An *opaque* protocol is one whose messages can't be read.
 """
 
 from __future__ import annotations
@@ -33,10 +36,9 @@ SILENCE_CHANCE: Final = 400_000
 """Probability (ppm) of a validator that sends only one type of message. It is higher than
 ``CHANCE`` because few runs can spare a validator for it, and there are many types to try."""
 LEADER_CHANCE: Final = 700_000
-"""Probability (ppm) that the nearly silent validator is the first leader, on which others wait
-most."""
+"""Probability (ppm) that the nearly silent validator is the first leader, where it hurts most."""
 ANY_TYPE: Final = 150_000
-"""Probability (ppm) that the one type is picked among all types, including the seldom sent ones."""
+"""Probability (ppm) that the type which it still sends may also be a rarely used one."""
 FORGED_TYPES: Final = 3
 """The number of message types that get two alterations in one run."""
 SECOND_CHANGES: Final = 4
@@ -48,8 +50,8 @@ POSTPONING: Final = ("epoch=next", "view=next", "view=far", "sequence=next", "se
 def with_two_alterations(draw: Draw, scenario: Scenario) -> Scenario:
     """Sometimes let a Byzantine validator send messages that are wrong in two ways.
 
-    One alteration can lead a message past the check that would refuse the other. The behaviours of
-    one validator wrap each other, so the second fault also alters what the first one has forged.
+    One alteration can lead a message past the check that would refuse the other. Two faults of one
+    validator apply in sequence, so the second alters the messages that the first has forged.
     """
     stream, protocol = draw.stream, draw.cast.protocol
     if not _may_draw(draw, "wrong-field") or not stream.chance(CHANCE):
@@ -59,8 +61,8 @@ def with_two_alterations(draw: Draw, scenario: Scenario) -> Scenario:
         return scenario
     types = stream.sample(message_types(protocol), FORGED_TYPES)
     if _may_draw(draw, "bad-block-time") and stream.chance(PPM // 2):
-        # An early proposal must replace the true one, which would take its slot, and become due
-        # before the view ends.
+        # The first alteration is a proposal dated in the future. It replaces the true one, which
+        # would take its slot. Its date must arrive before the view times out.
         types = [protocol.agreement[0]]
         ahead_us = CLOCK_DRIFT_US + draw.cast.timeout_us * stream.between(1, 4) // 8
         first = ByzantineFault(node=node, behaviour="bad-block-time", chance=0, delay=ahead_us)
@@ -91,8 +93,8 @@ def _second_changes(draw: Draw, type_: str) -> list[str]:
 
 
 def with_one_type_sent(draw: Draw, scenario: Scenario) -> Scenario:
-    """Sometimes make a further validator, often the first leader, silent except for one type of
-    message. Its peers may take that message for a sign of life, and wait for the others."""
+    """Sometimes make another validator, often the first leader, send only one type of message. A
+    faulty protocol may take that as a sign of life, and wait for its other messages for ever."""
     stream, protocol = draw.stream, draw.cast.protocol
     if not _may_draw(draw, "silent") or draw.budget < 1 or not stream.chance(SILENCE_CHANCE):
         return scenario
@@ -111,10 +113,10 @@ def all_types_but_one(protocol: Declaration, stream: Stream) -> tuple[str, ...]:
 
 
 def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
-    """Sometimes isolate a validator until it needs a state transfer, and then crash so many others
-    for good that every quorum includes it. A spare validator would hide a bad recovery.
+    """Sometimes isolate a validator until it needs a state transfer. Then crash so many others that
+    no quorum is left without it, so that the chain stops if its recovery is faulty.
 
-    An opaque protocol reports no transfers, so there the crashes follow the laggard's next blocks.
+    The crashes are triggered by its next blocks, or by the transfer if the protocol reports that.
     """
     stream, cast = draw.stream, draw.cast
     if not {"isolate", "crash"} <= set(drawn_kinds(draw.model)) or not stream.chance(CHANCE):

@@ -1,9 +1,12 @@
 """Runs one network partition of a *directed run*, which steers a consensus protocol towards a fork.
 
-In a partition, one *group* of validators advances phase by phase; a *phase* is all messages of one
-kind, index and round. Messages to other validators are held back. The run tries to replace the
-*incumbent* (the value that is decided, or leading) by a *rival*. A *statement* is the meaning of a
-message, which its resends share.
+Such a run lets one value be decided, or nearly so, and then tries to get a different one decided.
+The first value is the *incumbent*, and any other a *rival*. The run is a series of partitions. In
+each, one *group* of validators exchanges messages, and those to other validators are held back.
+
+The group advances phase by phase; a *phase* is all messages of one kind, log index and round, such
+as the PREPAREs for a block. A *statement* is a message's content, which a resend doesn't change. A
+*token* stands for a batch of requests. The *attacker* controls the Byzantine validators.
 
 Each ``_PERCENT`` constant is the probability of the event that its docstring describes.
 """
@@ -33,8 +36,8 @@ PHASE_EVENTS: Final = 3
 ECHOED_VOTES: Final = 3
 """Number of the latest votes that the attacker echoes to an idle group. Older ones are stale."""
 LAST_RECEIVERS: Final = (0, 0, 1, 1, 1, 2)
-"""Number of honest nodes that get the last phase of an interrupted partition. Most attacks start
-from a lock that few nodes have."""
+"""The choices, weighted by repetition, for how many honest nodes get the last phase when a
+partition is interrupted. Most attacks start from a value that only a few nodes have locked."""
 DROPPED_PHASE_PERCENT: Final = 8
 """With ``drops_phases``, a phase is dropped. This is rare, so that most rounds still finish."""
 OTHER_FORGERY_PERCENT: Final = 15
@@ -67,21 +70,22 @@ class PartitionOptions(NamedTuple):
     seeks_decision: bool = False
     """Whether the attacker gets each certificate first, and tries to forge a decision from it."""
     incumbent_broadcasts: int | None = None
-    """Number of broadcasts for the incumbent that arrive in each round; None if all do."""
+    """How many kinds of broadcast for the incumbent get through in each round; None if all do."""
     counts_view_change: bool = False
     """Whether the phases before the first proposal count towards the partition's length."""
     drops_phases: bool = False
-    """Whether an occasional phase is withheld from one member or from the whole group."""
+    """Whether an occasional phase is withheld from one member of the group, or from all."""
     random_quorums: bool = False
     """Whether each node receives each phase only from a random quorum of senders."""
     times_out_alone: bool = False
-    """Whether one member times out, and not all together."""
+    """Whether only one member of an idle group times out, rather than all together."""
     resends_first: bool = False
-    """Whether heartbeats and resends arrive before a time-out."""
+    """Whether an idle group gets to send heartbeats and resends before any node times out."""
 
 
 class ActivePartition:
-    """The current partition. The caller has chosen its group, and has queued its backlog."""
+    """Runs one partition. The caller has chosen the group, and queued the messages for it that
+    earlier partitions held back."""
 
     def __init__(self, search: Search, options: PartitionOptions) -> None:
         self._search: Final = search
@@ -90,6 +94,7 @@ class ActivePartition:
         self._choices: Final = search.choices
         self._options: Final = options
         self._earlier_decider: Final = search.goal.first_decider
+        """The node that made the run's first decision, if that was before this partition."""
         self.phases = 0
         """Number of phases so far in which an honest node has made a new statement or decided."""
         self._passed: Final[dict[int, set[str]]] = defaultdict(set)
@@ -107,7 +112,7 @@ class ActivePartition:
         """Run for a number of phases, or until all honest nodes have decided ``until_index``.
 
         The partition ends earlier if its group stays idle, or has timed out in ``max_rounds``
-        rounds. Unless that limit is 0, it is extended while honest nodes advance a rival.
+        rounds. While honest nodes make progress on a rival, a non-zero ``max_rounds`` is raised.
         """
         driver, goal, kernel = self._driver, self._goal, self._driver.kernel
         events = (BASE_EVENTS + PHASE_EVENTS * driver.profile.phases) * len(kernel.ids) ** 2
@@ -142,7 +147,8 @@ class ActivePartition:
         return max(self._driver.rounds[process.name] for process in self._driver.members)
 
     def interrupt(self) -> list[Envelope]:
-        """Deliver the next phase to a few nodes only, and return all that is held back."""
+        """End the partition in mid-round: deliver the next phase to a few nodes only. Return all
+        messages that remain undelivered."""
         driver, choices = self._driver, self._choices
         if not driver.queue or self.is_over:
             return driver.hold_back()
@@ -155,7 +161,7 @@ class ActivePartition:
         return self._deliver_to(receivers, envelopes) + driver.hold_back()
 
     def _advance(self) -> bool:
-        """Take some steps that need no time to pass, and return whether there were any."""
+        """Submit tokens, deliver a phase or echo votes. Return False if the group is idle."""
         driver = self._driver
         if driver.kernel.has_mempool or not driver.queue:
             offered = [driver.offer_token(process) for process in driver.members]
@@ -171,14 +177,17 @@ class ActivePartition:
         return True
 
     def _wake_up(self, wake_up: WakeUp, *, is_first: bool) -> bool:
-        """Try to make an idle group send again, and return whether that took a time-out."""
+        """Try to make an idle group send again by the method ``wake_up``, and fall back to a
+        time-out. Return whether a node timed out. ``is_first``: the first try since progress."""
         driver, search, options = self._driver, self._search, self._options
         if wake_up != "time-out":
-            # A node that has missed the incumbent's round may need its votes to leave it.
+            # A node that missed the deciding round may be stuck there until it gets those votes.
             if self._earlier_decider is not None:
                 driver.release_current()
             search.time_outs.resend(everything=wake_up == "resend-all")
         elif is_first and options.forges:
+            # Before the time-out, try a forged message. ``Gain`` names the effect that is wanted:
+            # any new statement that doesn't support the incumbent, or a decision.
             if self._earlier_decider and self._choices.chance(OTHER_FORGERY_PERCENT):
                 driver.queue += search.attacker.forge_unprompted(Gain.ANSWER)
             elif search.attacker.catch_up_kinds:
@@ -227,7 +236,7 @@ class ActivePartition:
                     self._votes[self._driver.tracker.statement(vote)] = vote
 
     def _is_withheld(self, message: Message) -> bool:
-        """Whether a message is a broadcast for the incumbent that exceeds its round's limit."""
+        """Whether to drop a broadcast for the incumbent, under ``incumbent_broadcasts``."""
         limit = self._options.incumbent_broadcasts
         is_broadcast = message.is_labelled and len(message.to) > 1
         if limit is None or not is_broadcast or not self._goal.supports_incumbent(message):
@@ -251,8 +260,8 @@ class ActivePartition:
             inboxes[envelope.receiver].append(envelope)
         receivers = choices.shuffled(list(inboxes))
         if goal.first_decider is None and goal.incumbent:
-            # The first node to decide will be cut off. The incumbent's supporters receive last, so
-            # that they stay available to push that value against the decision.
+            # The first node to decide is cut off from the rest. Deliver to the incumbent's
+            # supporters last, so that they stay in the run, and can back it against that decision.
             receivers.sort(key=lambda id_: driver.support(id_, goal.incumbent))
         unheard_sender = ""
         if self._options.random_quorums and choices.chance(UNHEARD_SENDER_PERCENT):

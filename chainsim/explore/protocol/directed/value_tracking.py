@@ -3,11 +3,13 @@
 The directed search uses this to tell votes for conflicting values apart. A *token* is a short
 string that a protocol under test proposes in place of a batch of requests. Each token is one value.
 
-This is taint tracking, with tokens as the sources. A message that contains a token supports the
-values in the part around that token, which is usually a block. Any other message supports the
-values of the ids (hashes) in it. A new id inherits the values of the event that made a node use it:
-if a proposal of A causes a vote for the id 3f9c01, that id stands for A from then on. A block
-contains its parent's id, so its values include its parent's.
+This is taint tracking, with tokens as the sources. Messages are read as JSON, and a *part* is an
+object or list in one. If a part contains a token, it is usually a block, and the message supports
+all values in that part. Otherwise the message supports the values of the ids (hashes) in it.
+
+An id that is seen for the first time inherits the values of the event that made a node send it. For
+example, if a proposal of A causes a vote for the id 3f9c01, that id stands for A from then on. A
+block contains its parent's id, so its values include its parent's.
 """
 
 from __future__ import annotations
@@ -34,13 +36,16 @@ class Statement(NamedTuple):
     """The meaning of a message, such as "prepare A at index 1 in round 2"."""
 
     subject: str
-    """The message's kind and keywords, such as "Vote prepare": a kind may serve several phases."""
+    """The message's kind and keywords, such as "Vote prepare". The keywords tell phases apart if a
+    protocol uses one kind of message for several."""
     log_index: int
     round: int
     values: ValueSet
 
 
 class _PartValues(NamedTuple):
+    """The values that were found in one part of a message."""
+
     around_tokens: ValueSet
     """The values of the outermost parts that contain a token; empty if none does."""
     overall: ValueSet
@@ -69,6 +74,7 @@ class ValueTracker:
         self._of_strings: Final[dict[str, ValueSet]] = dict.fromkeys(kernel.ids, 0)
         """The values of each id. Keywords and the names of validators have none."""
         self._words: Final[set[str]] = set()
+        """The keywords of the protocol: strings that are no token, id or validator's name."""
         self._last_sent: Final[dict[str, ValueSet]] = {}
         self._statements: Final[dict[Message, Statement]] = {}
 
@@ -131,7 +137,9 @@ class ValueTracker:
             else:
                 self._of_strings[part] = 0
                 self._words.add(part)
-        # A new id beside a token is that block's own, or else that of the block it builds on.
+        # Assign values to new ids. In a block (a part with a token), the id in a field such as
+        # "hash" names the block itself, and any other its parent. The own id is sorted last, so
+        # that it includes the parent's values.
         for is_own, id_ in sorted(new_ids):
             if not holds_token:
                 self._of_strings[id_] = cause

@@ -1,11 +1,12 @@
-"""The exact probability that there is no quorum, by recursive conditioning.
+"""Computes the exact probability that too many validators are down for a quorum.
 
-This is a part of the estimate of yearly downtime; ``model`` explains why probabilities are complex
-numbers. A *mask* is a set of validators, and *units* are indexes of cities and owners in
-``Layout.shared``.
-Groups of validators that share no city or owner are independent, so their counts are added. Within
-a group, one city or owner is taken as down and as up, which splits the group further. The work is
-exponential only in the number of cities or of owners that cross, whichever is smaller.
+This is part of the estimate of yearly downtime. Validators fail alone, or together with their city
+or owner. Here a *unit* is such a city or owner, given as an index into ``Layout.shared``, and a
+*mask* is a set of validators as a bit mask. ``model`` explains why probabilities are complex.
+
+Groups of validators that share no unit fail independently, so each group is solved separately.
+Within a group, the solver branches on one unit: it solves the case in which the unit is up and the
+case in which it is down. With that unit settled, the group may fall apart into smaller ones.
 """
 
 from __future__ import annotations
@@ -43,7 +44,8 @@ class _Solver:
         self._steps = 0
 
     def counts(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
-        """The distribution of the number of validators in ``mask`` that are down, up to ``cap``."""
+        """Return the probabilities that 0, 1, … of the validators in ``mask`` are down. The last
+        entry stands for ``cap`` or more. ``units`` are those not yet branched on."""
         if cap <= 0:
             return [1]
         if self._steps > MAX_STEPS or depth > MAX_DEPTH:
@@ -59,7 +61,7 @@ class _Solver:
         return total
 
     def _groups(self, mask: int, units: tuple[int, ...]) -> list[tuple[int, tuple[int, ...]]]:
-        """Split validators into independent groups, each with its linking cities and owners."""
+        """Split ``mask`` into groups that share no unit, and return each as (mask, its units)."""
         groups: list[tuple[int, tuple[int, ...]]] = []
         seen = 0
         for index in units:
@@ -89,8 +91,11 @@ class _Solver:
         return total
 
     def _choose(self, mask: int, units: tuple[int, ...]) -> int:
-        """The city or owner to branch on next: one that covers all of ``mask``, or else the largest
-        of whichever kind (city or owner) has fewer that link validators."""
+        """Choose the unit to branch on next: one that covers all of ``mask``, if there is one.
+
+        Otherwise count the cities and the owners that have several validators. Take the largest
+        unit of the rarer kind, because the work is exponential in the number of branchings.
+        """
         sizes = {index: (self._masks[index] & mask).bit_count() for index in units}
         linking: dict[str, list[int]] = {}
         for index, size in sizes.items():

@@ -1,8 +1,8 @@
 """The downtime report of a validator set: hours without a quorum, their causes, and failovers.
 
-The failure model holds for any distribution of times, unless there are standby sites. The result is
-exact unless so many cities and owners cross that the work exceeds its limit, ``MAX_STEPS``. It is
-then an estimate, printed with its 95 % confidence interval.
+Validators fail alone, or together with their city or owner. Only the mean times between failures
+and to repair matter, except that standby sites assume exponential repair times. The result is
+exact if that takes at most ``exact.MAX_STEPS``, and otherwise sampled, with a confidence interval.
 
 A *contributor* is the time without a quorum in which exactly the named cities and owners are down,
 so contributors don't overlap. With more than nine cities and owners, a bounded search finds them
@@ -37,8 +37,9 @@ from scenarios.tables.standby_spec import Standby
 
 MAX_CONTRIBUTORS: Final = 10
 RECOVERY_PER_OUTAGE: Final = 1 / log(2)
-"""A validator that climbs through all rounds meets the others in the first round that is longer
-than the outage. That takes one to two times the outage; this is the mean over spread lengths."""
+"""The mean ratio of recovery time to outage under Besu's QBFT. A returning validator must time out
+through every round that it missed, and rounds double in length. It catches up in the first round
+that is longer than the outage, which takes between one and two times the outage."""
 
 STANDBY_ASSUMPTIONS: Final = (
     "A validator with a standby resumes after its delay, unless that city or its owner is down. "
@@ -179,6 +180,8 @@ def _down_together(
 
     total, error, is_exact = 0j, 0.0, True
     hours: dict[Contributor, float] = defaultdict(float)
+    # Each case is one combination of standby cities that are down. Probabilities are complex: the
+    # imaginary part carries the rate of outages, scaled by ``STEP`` (see ``model``).
     for case in cases(units, standbys):
         layout = Layout(ids, case.outages, halt)
         solved = exact.no_quorum(layout)
@@ -200,7 +203,7 @@ def _down_together(
 
 
 def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor:
-    """The cause that a combination of outages belongs to, without its hours."""
+    """Describe a combination of failed cities and owners as a ``Contributor`` with zero hours."""
     covered = {id_ for unit in failed for id_ in unit.validators}
     needed = max(0, halt - len(covered))
     others = [
@@ -209,6 +212,7 @@ def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor
         if outage.kind == "validator" and outage.name not in covered
     ]
     others.sort(key=lambda unit: -unit.down.real)
+    # Name only validators that are strictly less reliable than the first one that isn't needed.
     cutoff = others[needed].down.real if needed < len(others) else 1
     return Contributor(
         cities=tuple(
@@ -235,8 +239,9 @@ def downtime(
 ) -> Downtime:
     """The expected yearly downtime: time without a quorum or a leader, and in failovers.
 
-    ``climbs`` adds recovery time, for validators that must time out through missed rounds.
-    ``fully_led_hours`` is the time with a quorum and with all validators that may lead.
+    ``problem`` says why a failover couldn't be measured, if so. ``climbs`` adds the time given by
+    ``RECOVERY_PER_OUTAGE``. ``fully_led_hours`` is the time in which a quorum and every validator
+    that may lead are up.
     """
     recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
     # 3.6e9 microseconds are one hour.
@@ -261,10 +266,10 @@ def downtime(
     )
 
 
-def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) -> Downtime:
+def within_hours(year: Downtime, text: str, hours_per_day: float, days: int) -> Downtime:
     """Scale a year's downtime to the opening hours: ``hours_per_day`` on ``days`` business days.
     ``text`` names those hours in the report. Failures are equally likely at all times."""
-    counted, quorum = hours_per_day * days, whole.no_quorum
+    counted, quorum = hours_per_day * days, year.no_quorum
 
     def scaled(item: _Scalable, *names: str) -> _Scalable:
         values = {name: getattr(item, name) for name in names}
@@ -276,17 +281,17 @@ def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) ->
         "Failures and repairs are equally likely at all times."
     )
     return replace(
-        scaled(whole, *(f"{part}hours_per_year" for part in parts)),
+        scaled(year, *(f"{part}hours_per_year" for part in parts)),
         no_quorum=replace(
             scaled(quorum, "hours_per_year", "error_hours", "outages_per_year"),
             contributors=tuple(
                 scaled(contributor, "hours_per_year") for contributor in quorum.contributors
             ),
         ),
-        failovers=tuple(scaled(failover, "per_year") for failover in whole.failovers),
-        entry_nodes=whole.entry_nodes
-        and tuple(scaled(entry, "hours_per_year") for entry in whole.entry_nodes),
-        assumptions=(note, *whole.assumptions),
+        failovers=tuple(scaled(failover, "per_year") for failover in year.failovers),
+        entry_nodes=year.entry_nodes
+        and tuple(scaled(entry, "hours_per_year") for entry in year.entry_nodes),
+        assumptions=(note, *year.assumptions),
     )
 
 

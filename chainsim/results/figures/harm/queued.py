@@ -1,7 +1,7 @@
-"""Sums up the value that waited in the ledger's queue for cash, and then settled.
+"""Totals the payments and trades that had to wait in the ledger's queue for cash, and then settled.
 
-Amounts are added up per *unit of valuation*: the home currency, or an asset that has no exchange
-rate to it.
+Amounts are converted to the home currency. An asset without an exchange rate gets a total of its
+own. Either is called a *unit of valuation*.
 """
 
 from __future__ import annotations
@@ -25,7 +25,9 @@ class Queued(msgspec.Struct, frozen=True):
 
 
 def queued(undisturbed: SettlementTable, valuation: Valuation) -> tuple[Queued, ...]:
-    """The queued value of a run without faults, in which only the queue delays a settlement."""
+    """Total the queued value, given the settlements of a run without faults. In such a run, any
+    delay beyond the normal tolerance is due to the queue."""
+    # Both are keyed by unit of valuation, then by asset. ``waited`` sums amount times delay.
     values = defaultdict[str, Counter[str]](Counter)
     waited = defaultdict[str, Counter[str]](Counter)
     for row in undisturbed.rows:

@@ -1,8 +1,11 @@
 """Judges the expectations about what the ledger did: obligations, receipts, steps and refusals.
 
+A scenario states its expectations in the table ``[expect]``, and ``facts`` says what happened in
+the run. Each function yields its verdicts as ``ExpectationLine``s. If a run is judged before its
+end, ``facts.unless_early`` turns a failure into "not judged", because the rest might still meet it.
+
 An *obligation* is a settlement that is owed, such as a coupon. A *step* is a planned transaction;
-it is *held* while it waits for earlier ones. Each function yields verdicts as ``ExpectationLine``s.
-``unless_early`` withholds the verdict on a miss while the rest of the run could still meet it.
+it is *held* while it waits for earlier ones.
 """
 
 from __future__ import annotations
@@ -39,7 +42,7 @@ def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         missed, got = owed.count("unpaid", "failed"), wording.counts(owed) or "none due"
         if wanted == "on-time":
             missed += owed.count("late")
-        elif lost := owed.never_binding:
+        elif lost := owed.never_binding:  # planned, but never agreed on the ledger
             missed -= lost
             got += f"; {lost:,} never became binding, which only on-time forbids"
         if others := coverage.other_breaches(facts):
@@ -50,8 +53,8 @@ def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Judges each ``[[expect.receipts]]``, a bound on the number of receipts with a type and code.
 
-    A protocol in another process may decide a request twice, so its copies don't count. Other
-    protocols filter replayed requests, and a scenario can bound those that get through.
+    An external protocol is allowed to decide a request twice, so only the first receipt counts.
+    Other protocols should filter duplicates, so their receipts all count, and can be bounded.
     """
     if not scenario.expect.receipts:
         return
@@ -82,7 +85,8 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             plural(by_code.total(), f"{wanted.tx} receipt") + of_sender,
             Shown(receipts_wanted(wanted), f"{count:,}{why}"),
         )
-        # A fault may send transactions of any type.
+        # ``ahead`` has the transaction types that are still planned. Any other name in it is that
+        # of a fault, which may send transactions of any type.
         may_follow = any(name == wanted.tx or name not in TYPES.values() for name in facts.ahead)
         is_short = count < (wanted.count or wanted.min or 0)
         yield facts.unless_early(verdict) if is_short and may_follow else verdict
@@ -111,7 +115,7 @@ def receipts_wanted(wanted: ExpectReceipts, separator: str = ",") -> str:
 
 
 def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Compares each submission's ``expect_code`` with its receipt."""
+    """Yields a line for each step with an ``expect_code``, comparing that with its receipt."""
     asked = {
         (s.party, number): s for s, number in facts.submissions if s.expect_code and not s.verb
     }
@@ -125,7 +129,7 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     details = Refusals(scenario, ())
     held = {step.path for step in _held_steps(scenario, facts)}
     planned = facts.requests.planned if facts.requests else ()
-    # A request that was never sent has no number, and goes by its negated ticket.
+    # Key each request by its number. One that was never sent has none, so use minus its ticket.
     rows = {(row.plan.party, row.number or -row.ticket): row for row in planned if row.plan}
     for key, submission in asked.items():
         receipt = receipt_of.get(key)
@@ -150,7 +154,8 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for each group of unexpected refusals, or one that says that ``named`` is met."""
+    """Yields a failing line for each group of unexpected refusals. If there is none, and
+    ``expect.refusals = "named"`` demands that, yields one passing line."""
     refused = facts.count("transactions_failed")
     unexpected: list[ExpectationLine] = []
     if refused:

@@ -1,10 +1,11 @@
 """Builds the table of settlements: a row for every planned, owed or executed movement of value.
 
-``SettlementLog`` follows a run's chain through the *audit*, the money checks' own bookkeeping. On
-request it adds what only the *plan* (the transactions that the scenario sends) knows, judges each
-row against its deadline, and returns a ``SettlementTable``.
+``SettlementLog`` reads a run's blocks from the *audit*, the money checks' own bookkeeping. The
+*plan* (the list of transactions that the scenario sends) adds the payments that never reached the
+ledger. Each row is then *judged*: compared with its deadline, as on time, late, failed or open.
 
-A *move* is an investor's change of custodian. The *baseline* is the same run without faults.
+A *move* is an investor's change of custodian. The *baseline* is the same run without faults. A run
+is *idle* if it stopped early because nothing more would have happened.
 """
 
 from __future__ import annotations
@@ -97,30 +98,31 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """For each series: the currency of its face value, or a commodity's unit."""
     decimals: Mapping[str, int] = {}
     liquidity: Peaks = {}
+    """Each party's largest net debit on each day, in minor units."""
     baseline_liquidity: Peaks | None = None
     """The liquidity of the run without faults; None unless the table is joined with that run's."""
     impacts: tuple[Impact, ...] = ()
-    """What the faults cost; empty unless the run without faults is known."""
+    """The harm that the faults caused; empty unless the run without faults is known."""
     total_harm: tuple[TotalHarm, ...] = ()
     """The run's harm from any cause, the home currency first; empty until the run is judged."""
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The harm in the run without faults, ordered like ``total_harm``; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """The most value that waited at once because of the faults, in each asset, the home currency
+    """For each asset, the peak value that was waiting because of the faults, the home currency
     first; empty if that is unknown."""
     curves: tuple[Curve, ...] = ()
-    """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
+    """The value settled over one day, in the assets of ``hold_ups``; only with 24-hour days."""
     credit: Sequence[CreditDay] = ()
     lent: Mapping[tuple[str, str], int] = {}
     """The draws of credit less the repayments, by (account, currency)."""
     moves: Sequence[Leg] = ()
-    """The transfers to their owners' new custodians, which are no settlements."""
+    """Investors' transfers to their new custodians, which don't count as settlements."""
     opening: Mapping[BalanceKey, int] = {}
     """The balances of genesis."""
     closing: Mapping[BalanceKey, int] = {}
     """The balances after the latest block."""
     unconverted: Valued | None = None
-    """The figures of money in ``sole_currency``, if that is not the home currency."""
+    """The money totals in ``sole_currency``, if that is not the home currency."""
 
     @property
     def sole_currency(self) -> str:
@@ -131,16 +133,16 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return used.pop() if len(used) == 1 else ""
 
     def intended_us(self, row: Movement) -> int:
-        """A time on the day for which a row is meant: its value date, or else its day in the plan.
-        It is ``NEVER_US`` if the row has neither, or if the run never opens that date."""
+        """A time on the day on which a row should settle: its value date, or else its planned day.
+        It is ``NEVER_US`` if the row has neither, or if the run never reaches that date."""
         at_us = row.plan.at_us or row.ended_us or row.due.at_us
         if row.due.date is not None:
             at_us = self.clock.start_of(row.due.date)
         return NEVER_US if at_us is None else at_us
 
     def day_of(self, row: Movement) -> int | None:
-        """The number of the day, if any, whose value includes a row. Settling late doesn't move a
-        row to another day, but settling early does."""
+        """The number of the day in whose totals a row counts, if any. That is its intended day,
+        even if it settles late, or the day on which it settled if that is earlier."""
         at_us = min(self.intended_us(row), row.settled_us or NEVER_US)
         return None if at_us == NEVER_US else self.clock.day_number(at_us)
 
@@ -151,8 +153,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def obligations(self) -> list[Movement]:
-        """The rows that were owed. An unsold auction counts as failed, and a row that only the plan
-        has counts once it is overdue."""
+        """The rows that a party was obliged to settle. An unsold auction counts as failed. A row
+        that never reached the ledger counts only once it is overdue."""
         unsold = Ending("unsold")
         return [
             replace(row, outcome="failed", ending=unsold) if row.outcome == "unsold" else row
@@ -162,7 +164,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def valued(self) -> Settlements:
-        """The part of the table's summary that has the figures of money."""
+        """The table's money totals, as a ``Settlements`` summary with its other fields empty."""
         return Settlements(
             units=dict(self.units),
             details=Obligations(decimals=dict(self.decimals)),
@@ -180,7 +182,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         for source, target, asset, amount in chain(legs, self.moves):
             net[source, asset] -= amount
             net[target, asset] += amount
-        return {key: amount for key, amount in net.items() if key[0]}
+        return {key: amount for key, amount in net.items() if key[0]}  # "": minted or burnt
 
 
 class SettlementLog:
@@ -229,9 +231,10 @@ class SettlementLog:
         wanted: Callable[[Movement], bool] | None = None,
         ended: Sequence[Movement] | None = None,
     ) -> SettlementTable:
-        """The table at the end of ``requests``, which must be the present time. The run
-        ``is_idle`` if nothing more would happen before its duration ends.
-        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include."""
+        """Build the table as of now, which must be ``requests.end_us``.
+
+        ``wanted`` filters the rows. ``ended``, if given, is the part of ``self.ended`` to include.
+        """
         starts_us = {step.step: step.start_us for step in requests.planned if step.prompt}
         deadlines = self._deadlines(requests, is_idle)._replace(starts_us=starts_us)
         books, steps, clock = self._books, requests.planned, deadlines.clock
@@ -255,11 +258,12 @@ class SettlementLog:
         ]
         for digest, row in self._requested.refused.items():
             origin = origins.get(digest)
-            # In a run with a plan, only an attacker sends requests that have no origin.
+            # Add refused requests from outside the plan. If the run has a plan (``clock.timed``), a
+            # request that no client recorded came from an attacker, and is left out.
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
-        # Correct the endings of cancelled and stopped deals, link each row to the steps that were
-        # to settle it, and judge it.
+        # Correct the reasons why cancelled and blocked trades ended. Below, each row is also linked
+        # to the planned transactions that should have settled it, and then judged.
         rows = list(CleanedDeals(requests).explained(rows))
         rows = list(without_limited_trades(rows, steps, self._scenario))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
@@ -301,8 +305,8 @@ class SettlementLog:
     def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
         """Build the ``Deadlines`` that judge the rows now.
 
-        An unpaid row's delay counts until the end of the measured time. In an idle run, a row also
-        counts as unpaid if it is due within the scenario's duration; see also ``foresees_us``.
+        An unpaid row's delay counts up to ``end_us``, and rows that are due by ``until_us`` count
+        as unpaid. For an idle run, both lie in the future, since nothing more would have been paid.
         """
         books, scenario, now_us = self._books, self._scenario, requests.end_us
         first, has_plan = books.genesis.first_business_day, self._openings is not None
@@ -319,7 +323,7 @@ class SettlementLog:
         day_end_us = 0
         if is_idle and has_plan:
             until_us, day_end_us = max(now_us, scenario.duration), clock.end_of_day_at(now_us)
-            if not ends_with_duration(scenario):  # Its duration is only a limit, so its day counts.
+            if not ends_with_duration(scenario):  # The duration is only a cap; finish the day.
                 until_us = max(until_us, day_end_us)
             end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
         return Deadlines(
@@ -336,14 +340,14 @@ class SettlementLog:
         )
 
     def real_calendar(self) -> RealCalendar | None:
-        """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""
+        """The wall-clock calendar of a deployment; None in a simulation, or before it applies."""
         day = self._books.today or self._books.genesis.first_business_day
         return self.calendar if self.calendar and day >= self.calendar.since else None
 
     def _accepted(
         self, now_us: int, deadlines: Deadlines, ended: Sequence[Movement] | None = None
     ) -> list[Movement]:
-        """The rows of all that the ledger has accepted or owes."""
+        """The rows for every movement that the ledger has accepted or that is owed under it."""
         today = deadlines.clock.today(now_us)
         if deadlines.real:
             today = max(today or date.min, deadlines.real.moment(now_us).date())
@@ -360,7 +364,11 @@ class SettlementLog:
     def with_later_ends(
         self, table: SettlementTable, requests: Requests, *, is_idle: bool
     ) -> Iterator[Movement]:
-        """Yield the rows of a table, with the outcomes that payments and trades have got since."""
+        """Yield the rows of ``table``, updating those that were open with their present outcome.
+
+        A run goes on after its measured time until open requests are answered, and a payment that
+        settles then may still meet its value date.
+        """
         deadlines = self._deadlines(requests, is_idle)
         known = {row.opened_by: row for row in self._accepted(requests.end_us, deadlines)}
         for row in table.rows:
@@ -368,9 +376,11 @@ class SettlementLog:
                 yield row
                 continue
             step = requests.later.get((step.client, step.ticket), step)
-            if (now := step.digest and known.get(step.digest)) and now.ending:
+            if (latest := step.digest and known.get(step.digest)) and latest.ending:
                 limit_us = row.due.overtime.limit_us if row.due.overtime else row.due.at_us
                 due = replace(row.due, at_us=limit_us if row.is_owed else None)
-                yield deadlines.judge(replace(row, ending=replace(now.ending, day=None), due=due))
+                yield deadlines.judge(
+                    replace(row, ending=replace(latest.ending, day=None), due=due)
+                )
             else:
                 yield deadlines.judge(replace(row, ending=refusal_of(step)))

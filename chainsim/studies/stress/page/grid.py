@@ -1,11 +1,12 @@
-"""Builds the table on the first sheet of a stress test's page: the harm by target and start.
+"""Builds the main table of a stress test's report: the harm of an outage, by target and start time.
 
-A *target* is what an outage takes down, such as a bank or a city. Each line is one of the worst
-targets, and each column a start on the worst day. Further cells give the target's worst outage and
-its largest failed value on any day; the terminal shows these too. The harm is the *figure* that
-ranks the test, such as the *hold-up*: the most value that waits at one moment. A *screened* run is
-a quick estimate, and a *confirmed* one a full simulation. A *sample* is one tested day with one
-seed.
+A stress test takes down each *target*, such as a bank or a city, at many start times. The table has
+a line for each of the worst targets, and a column for each start time on the worst day. Extra cells
+give the target's worst outage, and its largest value of failed settlements, on any day.
+
+Harm is measured by one metric, the test's *figure*. One such figure is the *hold-up*: the peak
+value of the payments that wait at one moment. A *screened* run is a quick estimate instead of a
+full simulation. A *sample* is one tested day with one seed.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ class Cell(NamedTuple):
     failed: str = ""
     """The formatted value that never settled; empty if there is none."""
     start: str = ""
-    """The outage's start, only in the cells of extremes, whose column has no common start."""
+    """The outage's start time; set only in ``Line.worst`` and ``Line.failure``."""
     is_brief: bool = False
     """Whether the amount waited for less than a minute."""
 
@@ -57,7 +58,8 @@ class Line(NamedTuple):
 
 
 class Grid:
-    """At most ``max_lines`` targets, with a caption and a sentence on all others."""
+    """The table: ``lines`` for at most ``max_lines`` targets, a ``caption``, and a sentence on the
+    remaining targets (``rest``)."""
 
     def __init__(self, analysis: Analysis, wording: Wording, max_lines: int) -> None:
         self._wording: Final = wording
@@ -68,14 +70,13 @@ class Grid:
         self.shows_failures: Final = bool(self._failures)
         worst = section.targets[0]
         self.day = self.weekday = ""
-        """The long and the short name of the worst day, if the test has several."""
+        """The worst day, as "Monday 4 March" and "Mon"; empty if the test covers only one day."""
         if scope.days > 1 and worst.start:
             self.day = f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
             self.weekday = f"{worst.start:%a}"
         self.scope: Final = " on any day" if self.day or section.critical else ""
-        """The end of the headings whose columns cover more than the worst day."""
-        # Find the range of the values, for shading, and one scale (such as millions) for all
-        # amounts.
+        """Words to append to the headings of the extra cells, if those cover several samples."""
+        # Find the range of the values, for shading, and one scale (such as millions) for amounts.
         runs = [(row, analysis.outage(row, section.asset)) for row in analysis.rows]
         self._has_estimates: Final = any(row.is_screened for row, _ in runs)
         values = [outage.value or 0 for _, outage in runs]
@@ -91,15 +92,15 @@ class Grid:
             METRICS[HELD_UP].label if self.shows_waits else wording.figure_name
         )
 
-        # The columns are the worst day's starts that all targets share, without those that the
-        # search added for single targets.
+        # The columns are the regular start times on the worst day. Leave out the extra starts that
+        # were tried for single targets in search of their worst case.
         worst_day = _day(analysis, analysis.row(worst), worst)
         common = [
             (analysis.start_us(row), outage)
             for row, outage in runs
             if _day(analysis, row, outage) == worst_day and not ranking.outage(row).is_added
         ]
-        # More starts than a sheet has room for share their columns.
+        # If there are too many start times, neighbouring ones share a column.
         starts_us = sorted({at_us for at_us, _ in common})
         starts_per_column = ceil(len(starts_us) / MAX_COLUMNS) or 1
         self.headings: Final = list(
@@ -119,12 +120,13 @@ class Grid:
 
     def _badness(self, outage: Outage) -> int:
         """How far an outage's figure is from the best value; -1 if the figure is unknown."""
-        if self.shows_waits and outage.is_brief:  # however large, it ranks below longer harm
+        if self.shows_waits and outage.is_brief:  # a hold-up of under a minute counts as harmless
             return 0
         return -1 if outage.value is None else abs(outage.value - self._best)
 
     def _chosen(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
-        """The first ``max_lines`` targets, without harmless ones at the end unless all are."""
+        """The first ``max_lines`` targets, less any harmless ones at the end. If all are harmless,
+        they are shown anyway."""
         shown = list(targets[:max_lines])
         while shown and not self._badness(shown[-1]) and shown[-1].target not in self._failures:
             shown.pop()
@@ -139,7 +141,7 @@ class Grid:
             name += " (entry node)"
         start = worst.when if self._badness(worst) > 0 else ""
         overall = self._cell([worst])._replace(failed="", start=start)
-        # A zero is a claim about all outages of the target, of which some may be estimates.
+        # "No failure" covers all of the target's outages, so it is an estimate if any run may be.
         zero = f"{ESTIMATE}0" if self._has_estimates else "0"
         failure = Cell("unknown" if worst.value_failed is None else zero)
         if largest := self._failures.get(worst.target):
