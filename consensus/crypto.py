@@ -108,13 +108,15 @@ def _keyed_hash(keyed: blake2b, payload: bytes) -> bytes:
 
 
 class _Ed25519Signer:
+    """``trusting`` lists the verifiers to which the scheme vouches; usually there are none."""
+
     def __init__(self, seed: bytes, trusting: list[_MemoisingVerifier]) -> None:
         self._trusting: Final = trusting
         self._private = Ed25519PrivateKey.from_private_bytes(seed)
         self.public_key: Final = self._private.public_key().public_bytes_raw()
         self.keyed_hash: Final = blake2b(key=sha256(b"chainsim/keyed-hash" + seed).digest())
         self._latest: tuple[bytes | None, bytes] = None, b""
-        """The latest payload and its signature: an idle validator repeats the same STATUS."""
+        """The latest payload and its signature, since an idle validator repeats one heartbeat."""
 
     def sign(self, payload: bytes) -> bytes:
         if self._trusting and payload.startswith(_UNSTORED, 1):
@@ -159,11 +161,11 @@ class Ed25519Scheme:
         return signer
 
     def vouch_to(self, verifier: Verifier) -> None:
-        """Let ``verifier`` accept this scheme's future signatures from its cache, to save time. It
-        still verifies any other combination of key, payload and signature.
+        """Speed up a simulation, by letting ``verifier`` trust this scheme's signers.
 
-        From now on, replies and packets get a keyed hash of a signature's length, which only
-        ``verifier`` accepts. They are most of what a validator signs, and are never stored.
+        Each new signature goes straight into the verifier's cache as valid. Anything else, such as
+        a forgery, is still verified. Replies and packets are most of what a validator signs, and
+        are never stored. So they get a cheap keyed hash instead, which only ``verifier`` accepts.
         """
         assert isinstance(verifier, _Ed25519Verifier)
         self._trusting.append(verifier)

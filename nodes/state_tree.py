@@ -63,9 +63,10 @@ class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):
 
 
 Leaf: TypeAlias = tuple[bytes, bytes]
-"""A key and its value. Snapshots list these same objects."""
+"""A key and its value."""
 Node: TypeAlias = Leaf | Branch
 _Entry: TypeAlias = tuple[bytes, bytes | None]
+"""A key, and its new value or None to remove the key."""
 _Change: TypeAlias = tuple[str, Leaf | None]
 """A key's path, and its new leaf or None to remove the key."""
 
@@ -79,7 +80,7 @@ def hash_of(node: Node) -> Digest:
 
 def branch_of(bitmap: int, children: Sequence[Node]) -> Branch:
     """Build the inner node that has ``children`` at the positions in ``bitmap``."""
-    return Branch(tuple(children), _joined(bitmap, [hash_of(child) for child in children]))
+    return Branch(tuple(children), _hash_input(bitmap, [hash_of(child) for child in children]))
 
 
 def _leaf_hash(key_hash: Digest, value_hash: Digest) -> Digest:
@@ -88,10 +89,10 @@ def _leaf_hash(key_hash: Digest, value_hash: Digest) -> Digest:
 
 def branch_hash(bitmap: int, hashes: Sequence[Digest]) -> Digest:
     """The hash of a branch, from its bitmap and its children's hashes."""
-    return sha256(_joined(bitmap, hashes)).digest()
+    return sha256(_hash_input(bitmap, hashes)).digest()
 
 
-def _joined(bitmap: int, hashes: Sequence[Digest]) -> bytes:
+def _hash_input(bitmap: int, hashes: Sequence[Digest]) -> bytes:
     return b"\x01" + bitmap.to_bytes(2, "big") + b"".join(hashes)
 
 
@@ -131,9 +132,10 @@ class StateTree:
         entries, root = list(changes), self.root
         if not entries:
             return self
-        known = _UPDATES.get(root)
-        if known is not None and known[0] == entries:
-            return known[1]
+        cached = _UPDATES.get(root)
+        # In a simulation, every validator applies the same block to the same tree.
+        if cached is not None and cached[0] == entries:
+            return cached[1]
         items = [(path_of(key), None if value is None else (key, value)) for key, value in entries]
         items.sort(key=_PATH)
         tree = StateTree(_merge(self.top, items, 0))
@@ -185,7 +187,7 @@ _UPDATES: Final[dict[Digest, tuple[list[_Entry], StateTree]]] = {}
 @lru_cache(maxsize=4)
 def _differences(before: Node | None, after: Node | None) -> tuple[_Entry, ...]:
     changes: list[_Entry] = []
-    _collect(before, after, changes)
+    _add_differences(before, after, changes)
     return tuple(changes)
 
 
@@ -205,7 +207,7 @@ def leaves_of(node: Node | None) -> Iterator[Leaf]:
             yield node
 
 
-def _collect(before: Node | None, after: Node | None, changes: list[_Entry]) -> None:
+def _add_differences(before: Node | None, after: Node | None, changes: list[_Entry]) -> None:
     """Add the differences between two subtrees to ``changes``, with None for removed keys."""
     if isinstance(before, Branch) and isinstance(after, Branch):
         olds: Sequence[Node | None] = before.children
@@ -217,7 +219,7 @@ def _collect(before: Node | None, after: Node | None, changes: list[_Entry]) -> 
             return
         for old, new in zip(olds, news, strict=True):
             if old is not new:
-                _collect(old, new, changes)
+                _add_differences(old, new, changes)
     elif not isinstance(before, Branch) and not isinstance(after, Branch):  # the usual case
         if after is not None and after != before:
             changes.append(after)
@@ -262,7 +264,7 @@ def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
         children[index : index + had] = () if child is None else (child,)
         bitmap = bitmap & ~bit if child is None else bitmap | bit
     hashed[1:_HASHES_START] = bitmap.to_bytes(2, "big")
-    return _folded(children, bytes(hashed))
+    return _make_node(children, bytes(hashed))
 
 
 def _merge_one(node: Node | None, change: _Change, depth: int) -> Node | None:
@@ -281,16 +283,16 @@ def _merge_one(node: Node | None, change: _Change, depth: int) -> Node | None:
             return node
         children.insert(index, change[1])
         hashes = hashed[_HASHES_START:start], hash_of(change[1]), hashed[start:]
-        return Branch(tuple(children), _joined(bitmap | bit, hashes))
+        return Branch(tuple(children), _hash_input(bitmap | bit, hashes))
     child, rest = _merge_one(children[index], change, depth + 1), hashed[start + DIGEST_SIZE :]
     if child is None:
         del children[index]
-        return _folded(children, _joined(bitmap ^ bit, (hashed[_HASHES_START:start], rest)))
+        return _make_node(children, _hash_input(bitmap ^ bit, (hashed[_HASHES_START:start], rest)))
     children[index] = child
-    return _folded(children, hashed[:start] + hash_of(child) + rest)
+    return _make_node(children, hashed[:start] + hash_of(child) + rest)
 
 
-def _folded(children: list[Node], hashed: bytes) -> Node | None:
+def _make_node(children: list[Node], hashed: bytes) -> Node | None:
     """Build a branch, collapsing it to None if it is empty, or to its only child if a leaf."""
     if len(children) > 1 or (children and isinstance(children[0], Branch)):
         return Branch(tuple(children), hashed)
@@ -307,16 +309,17 @@ def _with_leaf(leaf: Leaf | None, items: list[_Change]) -> list[tuple[str, Leaf]
 
 def build(leaves: list[tuple[str, Leaf]], depth: int) -> Node | None:
     """A new subtree at ``depth`` of (path, leaf) pairs, which are sorted and distinct."""
-    return _built(leaves, depth) if leaves else None
+    return _build_nonempty(leaves, depth) if leaves else None
 
 
-def _built(leaves: list[tuple[str, Leaf]], depth: int) -> Node:
+def _build_nonempty(leaves: list[tuple[str, Leaf]], depth: int) -> Node:
+    """Build the subtree at ``depth`` of one or more sorted (path, leaf) pairs."""
     if len(leaves) == 1:
         return leaves[0][1]
     bitmap, children = 0, []
     for bit, start, end in _groups(leaves, depth):
         bitmap |= bit
-        children.append(_built(leaves[start:end], depth + 1))
+        children.append(_build_nonempty(leaves[start:end], depth + 1))
     return branch_of(bitmap, children)
 
 
@@ -359,15 +362,17 @@ def verify(root: Digest, key: bytes, value: bytes | None, proof: Proof) -> bool:
     return (EMPTY_ROOT if subtree_hash is None else subtree_hash) == root
 
 
-def _climb(level: Level, own: int, here: Digest | None) -> Digest | None:
-    """Hash of a branch whose child ``own`` has hash ``here``; None if the level is malformed."""
-    if not 0 <= level.bitmap < 1 << WIDTH or bool(level.bitmap >> own & 1) != (here is not None):
+def _climb(level: Level, position: int, child: Digest | None) -> Digest | None:
+    """Compute a branch's hash from one level of a proof and the hash of its ``child`` at
+    ``position`` (None if it has no child there). Returns None if the level is malformed."""
+    has_child = bool(level.bitmap >> position & 1)
+    if not 0 <= level.bitmap < 1 << WIDTH or has_child != (child is not None):
         return None
     if any(len(item) != DIGEST_SIZE for item in level.others):
         return None
     hashes = list(level.others)
-    if here is not None:
-        hashes.insert((level.bitmap & ((1 << own) - 1)).bit_count(), here)
+    if child is not None:
+        hashes.insert((level.bitmap & ((1 << position) - 1)).bit_count(), child)
     if len(hashes) != level.bitmap.bit_count():
         return None
     return branch_hash(level.bitmap, hashes)

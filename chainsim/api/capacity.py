@@ -3,6 +3,10 @@
 The search varies one setting, such as a rate, until a *limit*, such as a bound on latency, just
 holds. A *trial* is a run with one value, and a ``Point`` holds its ``path=value`` overrides. Each
 seed is searched separately; this module runs those searches, and words their conclusion.
+
+A value passes only if the network also keeps up, so that no backlog grows. Unless a *burst* is
+asked for, a trial's load may be made longer than the scenario says to find that out. Some networks
+serve less once they are behind. The result is then lowered as a precaution, the *safety margin*.
 """
 
 from __future__ import annotations
@@ -51,23 +55,27 @@ def search(
     on_fallback: OnFallback = None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
-    Only the safety margin can take a rate below ``ends``.
-    ``load`` builds the scenario for a seed (None: its own) and overrides. After ``limit_s``,
-    the result has only the bounds so far. Raises ``Refused`` or ``SearchInterrupted``."""
+
+    ``load`` builds the scenario from a seed (None for the scenario's own) and overrides. After
+    ``limit_s`` seconds, the result has only the bounds so far. The safety margin may put the result
+    below the lower end. Raises ``Refused`` or ``SearchInterrupted``.
+    """
     try:
         bound, number = parse_limit(limit), Search(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
-    first, _ = (load(None, (f"{path}={end}",)) for end in ends)
+    first, _ = (load(None, (f"{path}={end}",)) for end in ends)  # validates both ends
     jobs = min(jobs, seeds)
     require_importable([first], jobs)
 
-    def announced(seed: int, point: Point) -> Scenario:
+    def load_and_say(seed: int, point: Point) -> Scenario:
         progress(f"seed {seed}: {point[0]}")
         return load(seed, point)
 
     searches = {
-        scenario.seed: CapacitySearch(partial(announced, scenario.seed), path, bound, burst=burst)
+        scenario.seed: CapacitySearch(
+            partial(load_and_say, scenario.seed), path, bound, burst=burst
+        )
         for scenario in seeded(first, seeds)
     }
     capacity_from = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
@@ -161,14 +169,14 @@ class Capacity(Variation):
             self.exit_code = self.exit_code if is_timed_out else ExitCode.INTERRUPTED
             cause = "the time is up" if is_timed_out else "interrupted"
             self.verdict = f"{cause}: {self._bounds()}"
-        self.details: Final = tuple(self._explained())
+        self.details: Final = tuple(self._detail_lines())
         """(label, text) lines on the evidence, the bottleneck and the spread between seeds."""
 
     def _conclusion(self) -> str:
         if self.passed is None:
             return f"{self.limit} doesn't hold even at {self.fails_at}"
         value = self.passed.value
-        # The trial's load ran for longer than the scenario says, to confirm the value.
+        # ``written_us`` is set if the backlog was judged, over a load of the length ``load_us``.
         if self.passed.written_us and self.passed.row.load_us:
             value += f" (confirmed for {long_duration(self.passed.row.load_us)})"
         if self.failed is None:
@@ -178,11 +186,12 @@ class Capacity(Variation):
 
     def _bounds(self) -> str:
         passed = f"{self.passed.value if self.passed else 'no value'} has passed"
-        passed += " with every seed" * (len(self.seeds) > 1)
+        if len(self.seeds) > 1:
+            passed += " with every seed"
         failed = f"{self.fails_at} has failed" if self.failed else "none has failed"
         return f"for {self.limit}, {passed} and {failed} so far"
 
-    def _explained(self) -> Iterator[tuple[str, str]]:
+    def _detail_lines(self) -> Iterator[tuple[str, str]]:
         """Yields the (label, text) lines of ``details``."""
         passed, failed = self.passed, self.failed
         if passed is not None:
@@ -205,7 +214,7 @@ class Capacity(Variation):
             why = "higher ones passed, but may not catch up once behind"
             yield "overload", f"{measured}, so {caution}; {why}"
         if passed is not None or (failed is not None and failed.row.works):
-            # In a network that stands still, full windows are only a consequence.
+            # A network that failed outright has no bottleneck; its full queues are only a symptom.
             bottleneck = self.lowest.bottleneck
             yield "bottleneck" if bottleneck.relief else "measured", bottleneck.description
         if self._has_faults:

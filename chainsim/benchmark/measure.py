@@ -1,4 +1,8 @@
-"""Benchmark result types, timing helpers and the reference event loop."""
+"""The result types and timing helpers of ``chainsim bench``, which measures the simulator's speed.
+
+Each benchmark is also stated relative to a *reference loop*, an event loop that only pops and
+pushes heap entries. That makes results comparable between faster and slower machines.
+"""
 
 from __future__ import annotations
 

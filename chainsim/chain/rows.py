@@ -39,10 +39,13 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
 
 
 def may_lack_results(stored: Receipt) -> bool:
-    """Whether a receipt that was read from its row may have had further results. The column
-    ``data`` is a JSON object, which keeps only the last of several results with one name."""
-    # These names can occur several times: an authority's order or a redemption notes each trade
-    # (dvp), subscription (offer) and coupon claim that it ends.
+    """Whether a receipt that was read back from its row may have lost entries of its ``data``.
+
+    ``data`` is a list of (name, value) pairs, but is stored as a JSON object, which keeps only the
+    last value of a repeated name.
+    """
+    # These names can repeat. An authority's order or a redemption adds an entry for each trade
+    # ("dvp"), subscription ("offer") and coupon claim that it ends.
     repeatable = {"transformed", "claim", "claim_paid"}
     if not stored.type.startswith(("DVP_", "OFFER_")):
         repeatable |= {"dvp", "offer"}
@@ -58,7 +61,7 @@ def apply_postings(balances: dict[BalanceKey, int], receipts: Iterable[Receipt])
 
 
 def balance_rows(opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]) -> list[Row]:
-    """The rows of the final balances, given also those at genesis."""
+    """The rows of the ``final`` balances. ``opening`` has the balances at genesis."""
     listed = {key: amount for key, amount in final.items() if amount}
     funded = {account for account, _, _ in listed}
     # An emptied account keeps rows of zero, so that importing these balances empties it too.

@@ -1,8 +1,9 @@
 """The inputs of checks besides the trace: the run's configuration and the nodes' final state.
 
 Each check gets the ``CheckContext`` when it is created, and a ``RunEnd`` when the run is judged. A
-*light observer* verifies proofs without keeping a ledger, an *entry node* relays a client's
-requests, and a *variant* is a user's subclass of a built-in protocol.
+*light observer* (or *watcher*) verifies proofs without keeping a ledger, and an *entry node* relays
+a client's requests. The *plan* lists the transactions (*steps*) that the scenario will send. Nodes
+are simulated, or are real processes, which may be *deployed* on several machines.
 """
 
 from __future__ import annotations
@@ -51,10 +52,11 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     """The configuration of the run that checks judge; times in microseconds.
 
     ``honest`` excludes validators that are Byzantine, lose acknowledged writes or exceed the clock
-    drift bound, but not those that crash (docs/reference/faults-and-adversary.md). It changes
-    during the run, as do ``clients`` and ``entry_nodes``: see ``roster``. The run also updates
-    ``faults`` when one is added, and the delays when a node joins. All checks share the context,
-    and only read it.
+    drift bound, but not those that crash (docs/reference/faults-and-adversary.md).
+
+    All checks share the context, and only read it. The run updates ``honest``, ``clients`` and
+    ``entry_nodes`` through ``roster``. It also updates ``faults`` when one is added, and the delays
+    when a node joins.
     """
 
     committee: Committee
@@ -65,7 +67,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     verifier: Verifier
     parameters: Parameters
     clients: dict[NodeId, str] = {}
-    """Honest client nodes, with the party that each speaks for (Submitted and Final name nodes)."""
+    """The node of each honest client -> the party for which it sends. The trace names the node."""
     opening: Mapping[BalanceKey, int] = msgspec.field(default_factory=dict)
     """Balances at genesis, minor units; what isn't there is zero."""
     client_retry_us: int = 4_000_000
@@ -77,7 +79,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     sometimes: tuple[str, ...] = ()
     """The events that must occur at least once, from ``expect.sometimes``."""
     advisory: ExpectAdvisory = ExpectAdvisory()
-    """A further ``within`` and ``sometimes``, which are only observed, and fail no check."""
+    """Further values of ``within`` and ``sometimes``, whose misses are reported but don't fail."""
     watchers: frozenset[NodeId] = frozenset()
     """The light observers; all of them are honest."""
     watching: Mapping[NodeId, Watching] = {}
@@ -85,15 +87,15 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     delay_us: int = 0
     """The one-way delay of the slowest link, at the 99.9th percentile."""
     loss_ppm: int = 0
-    """The share of messages that links lose without a ``Lost`` record."""
+    """The share of messages, per million, that links lose without a ``Lost`` trace record."""
     loses_all_messages: bool = False
     """Whether ``network.loss`` is 100 %, so that no request can ever reach a validator. Open
-    requests then violate ``liveness`` without a wait for the bound."""
+    requests then violate ``liveness`` at once, without waiting for its deadline."""
     fsync_us: int = 0
     """The longest fsync without any fault."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))
     inherited: Mapping[tuple[str, ...], object] = {}
-    """The state entries at height 0, if the chain has a predecessor."""
+    """The state at height 0, if the chain continues from an earlier one."""
     genesis: Genesis | None = None
     """Parties, licences, series and policies at height 0; None for a custom state machine."""
     cpu_us: int = 0
@@ -103,7 +105,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     clock_error_us: int = 0
     """The largest error that clock faults may give a clock."""
     link_recovery_us: int = 0
-    """The longest time that ordered links need after a fault to reconnect or retransmit."""
+    """The longest time that TCP-like links need after a fault to reconnect or retransmit."""
     client_settings: Clients = Clients()
     block_room: int | None = None
     """The number of planned requests that surely fit into one block; None if unknown."""
@@ -114,7 +116,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     places: abc.Sequence[Place | None] = ()
     """The dependencies of each step of ``plan`` on earlier steps; None if it has none."""
     price_days: Mapping[DvpPropose, datetime.date] = {}
-    """The business day for which each planned or typed trade was priced, where that is known."""
+    """The business day for which each trade's price was computed, where that is known."""
     node_of: Callable[[NodeId], object] = lambda _id: None
     """Returns a running node, to be read only; None if it is down or in another process."""
     statuses: Callable[[], Mapping[NodeId, NodeStatus]] = dict
@@ -124,14 +126,16 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     faults: tuple[Fault, ...] = ()
     """The scenario's faults, which findings quote."""
     own_settings: Mapping[tuple[NodeId, str], str] = {}
-    """The scenario path of each node's own hardware value, by node and general setting."""
+    """(node, path of a hardware setting for all nodes) -> the path that overrides it for that node.
+    Findings use it to name the setting that the user should change."""
     submissions: Collection[tuple[int, NodeId, Batch]] = ()
     """The batches given to an external protocol so far, each with its local time and node."""
     entry_nodes: dict[NodeId, tuple[NodeId, ...]] = {}
     """The entry nodes of each honest client that sends through any."""
     fails_harmless_omissions: bool = False
-    """Whether a variant fails for omitting a message even if no harm shows. Failing scenarios that
-    release 0.17.0 saved need this, because minimising them has removed any harm."""
+    """Whether a user's subclass of a built-in protocol fails if it omits a required message, even
+    if no harm follows. Only failing scenarios that release 0.17.0 saved set this: they were
+    minimised to the bare omission, and would otherwise pass."""
 
     @lazy
     def roster(self) -> Roster:
@@ -170,7 +174,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
         )
 
     def block_limit(self, batch: Batch) -> str:
-        """The name of the ``consensus`` setting that limited the size of ``batch``, or ""."""
+        """The name of the ``consensus`` setting that kept ``batch`` from growing; "" if none."""
         execute_us = self.execute_us.get(batch.proposer, 0)
         room = self.conduct.block_txs(self.parameters.block_max_txs, execute_us)
         is_timed_out = 0 < room <= len(batch.requests)
@@ -187,6 +191,7 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     active: bool
     """False during a view change."""
     executed: Sequence
+    """The height of its last executed block; ``stable`` is that of its stable checkpoint."""
     stable: Sequence = 0
     held: Mapping[str, int] = msgspec.field(default_factory=dict)
     """The peak size of each buffer of early messages, across restarts."""
@@ -203,7 +208,7 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     """A (height, view) pair that increases with every change of leader."""
     leader: NodeId = ""
     idle: bool = False
-    """Whether the protocol says that nothing blocks the validator."""
+    """Whether the protocol reports that the validator has nothing to wait for."""
     halted: bool = False
     """Whether it will never vote again."""
     transfer: TransferStatus | None = None
@@ -239,11 +244,11 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     untraced: frozenset[NodeId] = frozenset()
     """Deployed validators whose final state no trace shows."""
     standing: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
-    """Deployed validators that were "stopped" cleanly, or that run and are "not admitted"."""
+    """Deployed validator -> why it need not follow the chain: "stopped" or "not admitted"."""
     interrupted: bool = False
     """Whether the run was cut short. A check then reports nothing that more time could repair."""
     proven: tuple[NodeId, ...] = ()
-    """The validators against which the run has proof, even if no validator saw all of it."""
+    """The validators whose misbehaviour the run's signed messages prove, taken all together."""
     has_plan_ahead: bool = False
     """Whether the run is judged before all its planned steps and faults were due."""
 

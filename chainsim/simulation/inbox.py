@@ -1,17 +1,21 @@
-"""A fast path through a validator's queue: its CPU works ahead of the rest of the simulation.
+"""A validator's message queue, which its simulated CPU works through ahead of the global clock.
 
-On the plain path (``Host.arrive``) each message causes two events: its arrival, and the moment when
-the CPU is free for it. But every message that arrives before ``now + reach`` is known already,
-because a link takes at least that long (conservative look-ahead, Chandy and Misra 1979). Messages
-that aren't known yet can't change the order in which the CPU takes the known ones, and a vote that
-is only counted has no effect on other nodes. So the CPU works through its queue at once, until a
-message has effects; these take place in an event of their own, at their time.
+This only speeds up the simulation; ``tests/unit/explore/test_short_ways.py`` checks that a run is
+the same without it. On the plain path (``Host.arrive``), each message costs two scheduler events:
+its arrival, and the moment when the CPU is free for it. Most messages are votes that are only
+counted, which no other node can notice, so these events can be saved.
 
-The CPU never goes past a moment at which the node may be observed or changed: a fault begins or
-ends, the simulation checks whether the run may end, or one of the node's timers expires. If such
-moments can't be foreseen (event-triggered faults, disks that may kill the process, Byzantine
-nodes), ``reach`` is 0 and the CPU takes every message at its own time. The run is the same either
-way: ``tests/unit/explore/test_short_ways.py`` compares both.
+Every link takes at least ``reach_us``. So all messages that arrive before ``now + reach_us`` have
+been sent already, and their order is known (conservative look-ahead, Chandy and Misra 1979). The
+CPU handles them in one go, until one has effects. These are scheduled for their proper time.
+
+The CPU never works past a moment at which the node may be observed or changed: when one of its
+timers expires, or at a *barrier* (a fault begins or ends, or the run may end). If such moments
+can't be foreseen, as with event-triggered faults or Byzantine nodes, ``reach_us`` is 0.
+
+A busy CPU serves local events first, then consensus messages, then clients' messages, and takes
+senders in round-robin order. Consensus messages queue here, and the others in ``host.ingress``.
+The high bits of a message's event id identify its sender.
 """
 
 from __future__ import annotations
@@ -27,11 +31,11 @@ from consensus.events import Receive
 from consensus.messages import Message
 
 MAX_WAITING: Final = 4096
-"""Look-ahead stops while the queue is longer than this. Only client messages have a per-sender
-limit here; ``cpu.Ingress`` also limits validators."""
+"""Look-ahead stops while more messages than this wait. The plain path drops the messages of a
+validator that has too many queued, whereas this queue limits only clients."""
 
 Turn = tuple[int, int]
-"""A turn of the round robin: (time, number)."""
+"""A sender's turn at the CPU: (its time, a running number that breaks ties)."""
 Arrival = tuple[int, int, Message]
 """(arrival time, event id, message)"""
 
@@ -63,9 +67,10 @@ class Inbox:
         self.due_us = NEVER_US
         """The next scheduled wake-up; -1 while ``advance`` runs."""
         self._due_id = self._arrival = 0
+        """The event id of the scheduled wake-up, and that of the arrival that causes it (or 0)."""
         self._deferred: list[tuple[Turn, int, Message, int]] = []
-        """A heap of (sender's previous turn, id, message, arrival time), at most one per sender:
-        messages that arrived while another from that sender was queued."""
+        """The senders that wait for their next turn, each with its oldest message. It is a heap of
+        (sender's previous turn, event id, message, arrival time)."""
         self._waiting: dict[int, deque[tuple[int, Message, int]]] = {}
         """Sender -> its queued messages behind the one that it has in ``_deferred``."""
         self._taken: Final[dict[int, Turn]] = {}
@@ -98,8 +103,11 @@ class Inbox:
             heappush(self._scheduler.heap, (at_us, MESSAGE, arrival, self.on_due, None))
 
     def on_due(self, now_us: int, event_id: int, _payload: Any) -> None:
-        """Scheduler action for both the end of CPU work and a queue wake-up. The two may share an
-        arrival's event id, and separate actions could not be ordered."""
+        """Handle a scheduler event: either the end of the CPU's work, or a wake-up of this queue.
+
+        Both may be in the scheduler's heap with the same time and event id. They use one callback,
+        because the heap could not compare two different ones.
+        """
         if event_id == self._host.wake_id:
             self._host.wake(now_us, event_id, None)
         elif event_id == self._due_id and now_us == self.due_us:
@@ -151,14 +159,16 @@ class Inbox:
                 return
 
     def _step(self, now_us: int, event_id: int) -> bool:
-        """Tally arrived votes on the fast path until one event needs the node's full handler.
-        Returns False if no event can be processed yet."""
+        """Count queued votes until a message needs the node's full handler, and run that handler.
+
+        Returns False if nothing more can be handled yet. ``event_id`` is as for ``advance``.
+        """
         host, arrivals, deferred = self._host, self.arrivals, self._deferred
         waiting, taken = self._waiting, self._taken
         count, ingress, clock, meter = host.count, host.ingress, host.clock, host.cpu_meter
         verify_us, is_slow = host.verify_us, bool(host.slowed_by)
         known_us, limit_us = self._horizon(now_us, event_id)
-        # A message that arrives before this time has been reached by the scheduler.
+        # The scheduler itself has already passed every arrival before this time.
         reached_us = now_us + 1 if event_id else now_us
         while True:
             busy_us = host.busy_until_us
@@ -166,13 +176,14 @@ class Inbox:
                 done = self._step_ingress(now_us, known_us, limit_us)
                 if done is not None:
                     return done
+            # Take whichever is first in the round robin: a waiting sender, or the next arrival.
             if deferred and (not arrivals or deferred[0][0][0] <= arrivals[0][0]):
                 turn_us, finds_cpu_idle, start_us = deferred[0][0][0], False, busy_us
                 if start_us > now_us and (turn_us >= known_us or start_us >= limit_us):
                     return False
-                number, message, turn_us = self._pop_deferred(start_us)
+                msg_id, message, turn_us = self._pop_deferred(start_us)
             elif arrivals:
-                turn_us, number, message = arrivals[0]
+                turn_us, msg_id, message = arrivals[0]
                 finds_cpu_idle = turn_us >= busy_us
                 start_us = turn_us if finds_cpu_idle else busy_us
                 if turn_us >= known_us or (
@@ -180,34 +191,38 @@ class Inbox:
                 ):
                     return False
                 heappop(arrivals)
-                sender = number >> INSTANCE_SHIFT
+                sender = msg_id >> INSTANCE_SHIFT
                 if type(message) in OF_CLIENTS:
                     if not finds_cpu_idle:
-                        self._queue(turn_us, number, message)
+                        self._queue(turn_us, msg_id, message)
                         continue
                 elif sender in waiting:
-                    waiting[sender].append((number, message, turn_us))
+                    waiting[sender].append((msg_id, message, turn_us))
                     continue
                 else:
                     before = taken.get(sender)
+                    # If it arrived before its sender's last turn, it waits for the next round.
                     if before is not None and before[0] > turn_us:
                         waiting[sender] = deque()
-                        heappush(deferred, (before, number, message, turn_us))
+                        heappush(deferred, (before, msg_id, message, turn_us))
                         continue
                     self._turns = turn = self._turns + 1
                     taken[sender] = start_us, turn
             else:
                 return False
+            # Tell the CPU meter of the wait, if it is the longest so far or begins a new window.
             if not finds_cpu_idle and (
                 start_us - turn_us > meter.known_wait_us or start_us >= meter.window_end_us
             ):
                 since_us = turn_us if turn_us > host.resumed_us else host.resumed_us
                 meter.wait(start_us, since_us, start_us, "cpu")
             local_us = start_us if clock is None else clock.read(start_us)
+            # ``count`` tallies a vote and returns the number of signatures that it verified. It
+            # returns a negative number for a message that needs the full handler.
             checks = count(message, local_us)
             if checks < 0:
                 event = Receive(local_us, message)
-                self._handle(now_us, start_us, number, event, finds_cpu_idle and number != event_id)
+                self._handle(now_us, start_us, msg_id, event, finds_cpu_idle and msg_id != event_id)
                 return True
             if checks:
                 assert checks == 1, "several checks round otherwise"
@@ -229,11 +244,16 @@ class Inbox:
         return number, message, arrived_us
 
     def _step_ingress(self, now_us: int, known_us: int, limit_us: int) -> bool | None:
-        """Handle a local event (before consensus messages) or a client message (after them).
-        Returns whether one was handled, or None if a consensus message is next."""
+        """Handle the next item of ``host.ingress``, unless a consensus message goes first.
+
+        Returns True if an item was handled, False if it is too early for that, and None if a
+        consensus message goes first.
+        """
         host = self._host
         busy_us = host.busy_until_us
-        if host.ingress.owns:  # these emit records, so no look-ahead
+        # ``owns``: a local event, or a client's message with priority, precedes consensus messages.
+        # These may write to the trace, so they are never handled ahead of time.
+        if host.ingress.owns:
             if busy_us > now_us:
                 return False
             self._queue_requests(now_us)

@@ -1,11 +1,14 @@
 """Follows the trace to tell which validators can vote now, and why the others can't.
 
-A *member* is a validator in the current validator set. It is ``out`` if its own state keeps it from
-voting, and ``working`` if it can exchange votes with a quorum. A *diverged* validator has a wrong
-state because of a fault, and *flapping* links alternate between up and down.
+``Voting.follow`` takes each record of the trace. The dashboard and the run's results both rely on
+it, so that they agree. The checks judge liveness by rules of their own.
 
-This is the one rule for all outputs. The dashboard reads it directly, and
-``chainsim.results.values.service.voters`` records it for the rest. The checks have their own rule.
+A *member* is a validator in the current validator set, and an *epoch* is a period with one such
+set. A member is ``out`` if its own state keeps it from voting, and ``working`` if it can exchange
+votes with a quorum. A *diverged* validator has a wrong ledger state because of a fault. *Dead*
+links carry nothing, and *flapping* links alternate between up and down. With *gossip*, validators
+relay each other's messages, so that only the dead links that no relay can bypass (``unbridged``)
+matter.
 """
 
 from __future__ import annotations
@@ -55,12 +58,13 @@ class Voting:
     ) -> None:
         """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
         ``rounds`` that views restart at each height, and ``writes_votes`` that a vote needs a
-        write to the disk. ``leader_of`` is the protocol's ``Declaration.turn_of``."""
+        write to the disk. ``leader_of`` gives the leader of a view."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
         self.gossip: Final = gossip
         self.elects: Final = committee.fault_model == "crash"
+        """Whether leaders are elected, as in Raft, instead of following from the view's number."""
         self._fault: Final = fault
         self._rounds: Final = rounds
         self._leader_of: Final = leader_of
@@ -70,13 +74,13 @@ class Voting:
         self._view = 0
         """The highest view or term that has had a leader in the current epoch."""
         self._opened = 0
-        """The highest such view that its own leader has entered, honest or not."""
+        """The highest view of this epoch that its own leader has entered, honest or not."""
         self._elected: NodeId = ""
         self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
         """The epoch that each validator has last entered."""
         self.tracks_newcomers = False
-        """Whether a new member is a voter only once it has caught up. Measurements set this. Code
-        that steers a run doesn't, since that would change the traces of existing scenarios."""
+        """Whether a new member counts as a voter only once it has caught up. It is set for
+        measurements. Code that steers a run leaves it off, to keep existing traces unchanged."""
         self._newcomers: Final[dict[NodeId, int]] = {}
         """The members that have not reached their first epoch, each with that epoch."""
         self._entered = committee.epoch
@@ -88,21 +92,23 @@ class Voting:
         self.hit: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes that the selectors of each active fault resolved to."""
         self._changing: Final[set[NodeId]] = set()
+        """The honest validators that have left a view, and not yet entered the next."""
         self._requested_rounds: Final = RequestedRounds()
         self._asked_for: Final[dict[NodeId, int]] = {}
         """The view to which each validator last began to change."""
         self._left_us: Final[dict[NodeId, int]] = {}
         """When each validator that is between views left its last one, even across restarts."""
         self.untraced: Final[set[NodeId]] = set()
-        """Validators that may be running, though no trace shows it, until they next boot."""
+        """Deployed validators that may be running, although their trace is missing."""
         self.links = Hindered(0, "", (), (), 0, 0)
+        """The latest record of the links that faults have cut or impaired."""
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(committee.ids, Inability.DOWN)
         """The members that couldn't vote even if all links worked."""
         self.relays: Collection[NodeId] = ()
-        """All members that gossip, if some of them have diverged and so aren't voters."""
+        """The members that relay gossip, diverged ones included; empty if none has diverged."""
         self.working: frozenset[NodeId] = frozenset()
-        """The members that take part while all flapping links are up; empty without a quorum, or
-        if no validator that may lead is able to."""
+        """The members that can vote while all flapping links are up. It is empty if they are no
+        quorum, or if none of the validators that may lead can do so."""
         self.revision = 0
         """Grows whenever the members, their processes or their links change."""
 
@@ -128,18 +134,21 @@ class Voting:
         return self._elected if self.elects else self._leader_of(self.committee, self._view)
 
     def can_keep_out(self, censors: Collection[NodeId]) -> bool:
-        """Whether no change of the leader overcomes these ``censors``: they are more than f, or
-        all the validators that may lead and still work."""
+        """Whether these ``censors`` can keep a request out for good, despite view changes. They can
+        if they are more than f, or include every working validator that may lead."""
         leaders = self.working.intersection(self.committee.leaders)
         return len(censors) > self.committee.f or (bool(leaders) and leaders.issubset(censors))
 
     def given_up(self) -> set[NodeId]:
-        """The validators that want a later view, and don't just catch up with the current one."""
+        """The validators that have given up on the current view, and ask for a later one."""
         return {node for node in self._changing if self._asked_for[node] > self._view}
 
     def alone(self) -> dict[NodeId, int]:
-        """Member -> when it left a view in which the leader and the others stay. Such a member
-        votes again only in a later view (PBFT rule 20). Empty if views restart at each height."""
+        """Map each member that has left the current view on its own to the time when it did.
+
+        The leader and the others go on in that view, and the member can't vote until they follow
+        it (PBFT rule 20). The result is empty if views restart at each height.
+        """
         left = {
             node: at_us
             for node, at_us in self._left_us.items()
@@ -156,6 +165,7 @@ class Voting:
         return left if goes_on and not self._rounds else {}
 
     def muted(self) -> tuple[NodeId, ...]:
+        """The diverged validators that have noticed their wrong state, and stopped voting."""
         return tuple(node for node, why in self._diverged.items() if why is Inability.MUTED)
 
     def excluded(self) -> dict[NodeId, Inability]:
@@ -173,12 +183,12 @@ class Voting:
         return excluded
 
     def lost_links(self, at_us: int) -> frozenset[Link]:
-        """The dead links that decide who can vote at one instant of the present state."""
+        """The links that are down at ``at_us``, and that gossip can't bypass."""
         dead = self.links.dead_at(at_us) if self._flapping_matters() else self.links.dead()
         return unbridged(dead, self.relays)
 
     def _flapping_matters(self) -> bool:
-        """Flapping links aren't to blame if there is no quorum even while they are up."""
+        """Whether flapping links may be to blame: there are some, and with them up, a quorum."""
         if not self.links.flapping:
             return False
         dead = unbridged(self.links.dead(), self.relays)
@@ -188,7 +198,7 @@ class Voting:
         return [self._fault(index) for index, nodes in self.hit.items() if node in nodes]
 
     def failure(self, node: NodeId) -> Inability | None:
-        """The reason why a node can't even serve as an entry node."""
+        """The reason why a node can't even relay a client's requests; None if it can."""
         return self._stopped[node] or self._disabled(node)
 
     def inability(self, node: NodeId) -> Inability | None:
@@ -203,13 +213,14 @@ class Voting:
         return self._diverged.get(node)
 
     def _is_catching_up(self, node: NodeId) -> bool:
-        # Until some node has entered the epoch, a newcomer is no later than the other members.
+        # A newcomer lags only once some other node has entered the epoch in which it joins.
         if node not in self._newcomers or self._newcomers[node] > self._entered:
             return False
         # If it is cut off, its links exclude it, and are the better reason.
         return node not in outside(self.committee.ids, self.links.dead())
 
     def _disabled(self, node: NodeId) -> Inability | None:
+        """The reason why a halt or an active fault disables a node, whether or not it runs."""
         if node in self._halted:
             return Inability.HALTED
         # A full disk stops a validator at its next write, which may come only after its votes.
@@ -237,7 +248,7 @@ class Voting:
                 if (before.dead(), before.flapping) != (record.dead(), record.flapping):
                     self._members_changed()
             case FaultChanged():
-                for node in set(record.nodes).difference(self.honest):  # it may just have turned
+                for node in set(record.nodes).difference(self.honest):  # perhaps Byzantine just now
                     self._changing.discard(node)
                 self.hit[record.index] = record.nodes
                 if not record.active:
@@ -254,19 +265,22 @@ class Voting:
         return True
 
     def _on_new_key(self, record: KeyReplaced) -> None:
+        """Handle a node that starts over with an empty disk and a new key."""
         node = record.node
-        self._halted.discard(node)  # that decision was on the old disk
+        self._halted.discard(node)  # it halted over a block on its old disk
         if node in self.committee and self.committee.public_key(node) != record.public_key:
             self._lost_keys.add(self.committee.public_key(node))
 
     def _on_move(self, record: Moved) -> None:
+        """Handle a node's switch to its other site, where other faults may apply to it."""
         for index, nodes in self.hit.items():
             others = tuple(node for node in nodes if node != record.node)
             self.hit[index] = (*others, record.node) if index in record.faults else others
         self._members_changed()
 
     def _on_height(self, record: Executed | Installed) -> bool:
-        # A real node that is killed may lose the record of entering its first epoch.
+        """Handle a node's new block or snapshot, which may end a view change or begin an epoch."""
+        # A block also shows a newcomer's epoch; a killed process may have lost the usual record.
         is_voter_now = record.node in self._newcomers and self._reaches(
             record.node, self._epochs.at(record.sequence).epoch
         )
@@ -306,7 +320,8 @@ class Voting:
 
     def _on_milestone(self, record: Reached) -> None:
         if record.event == "halted":
-            # Amnesia may end with a new key, and a diverged validator still serves as entry node.
+            # A halt is final, with two exceptions. A node that lost its disk (amnesia) may get a
+            # new key, and a diverged one still relays clients' requests.
             if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
                 self._halted.add(record.node)
                 self._members_changed()
@@ -346,8 +361,8 @@ class Voting:
         return isinstance(fault, ByzantineFault) and fault.traits.VOTES_FOR_ALL
 
     def _signed_for(self) -> set[NodeId]:
-        """The stopped Byzantine members in whose name an accomplice votes while it is the
-        leader."""
+        """The Byzantine members that can't vote themselves, but whose votes are cast all the same:
+        an accomplice that has their keys signs for them while it is the leader."""
         leader = self._leader_of(self.committee, max(self._view, self._opened))
         leaders = self.committee.leaders if self._rounds else (leader,)
         impersonated: set[NodeId] = set()

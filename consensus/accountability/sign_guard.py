@@ -1,10 +1,12 @@
-"""The sign guard, which keeps a replica from ever signing two conflicting messages (rule 24).
+"""The sign guard, which keeps a replica from ever signing two conflicting messages.
 
-Messages conflict if they have different digests under one *key*: (type, epoch, view, sequence),
-with 0 where a message has no view or sequence. A protocol's own rules already forbid that, so the
-guard is a second safeguard. It is filled again from the vote log at boot. Entries of past epochs
-and views (rule 12), and those below the stable checkpoint, are dropped, as nothing more is signed
-there.
+Two messages conflict if they have different digests under one *key*: (type, epoch, view, sequence),
+with 0 where a message has no view or sequence. An epoch is a period with one validator set. The
+protocol already forbids such conflicts, so the guard is a second safeguard (rule 24 of
+``consensus/pbft/README.md``). After a restart, it is refilled from the log of votes on disk.
+
+A replica never returns to an earlier *stage*: in PBFT, an earlier (epoch, view). So the guard
+refuses to sign for past stages, and only has to remember what was signed in the latest one.
 """
 
 from __future__ import annotations
@@ -50,7 +52,7 @@ class SignGuard:
         """The highest ``stage`` (such as epoch and view) of any signed message."""
 
     def stage(self, key: Key) -> tuple[int, ...]:
-        """The (epoch, view) of ``key``, which never decreases for an honest signer."""
+        """The (epoch, view) of ``key``. QBFT overrides this with (epoch, height, round)."""
         return key[1:3]
 
     def allows(self, message: Message) -> bool:
@@ -68,17 +70,18 @@ class SignGuard:
 
         A key of a later epoch or view advances the guard to it, and drops the older entries.
         """
-        if key[0] == CHECKPOINT or (now := self.stage(key)) == self._stage:
+        if key[0] == CHECKPOINT or (stage := self.stage(key)) == self._stage:
             return False
-        if now > self._stage:
-            self._stage = now
+        if stage > self._stage:
+            self._stage = stage
             self._signed = {
                 key: digest for key, digest in self._signed.items() if key[0] == CHECKPOINT
             }
-        return now < self._stage
+        return stage < self._stage
 
     def signed_at(self, stage: tuple[int, ...]) -> dict[tuple[str, Sequence], Digest]:
-        """The digests of the votes and proposals signed in the (epoch, view) ``stage``."""
+        """Map (label, sequence) to the digest of each vote and proposal signed in ``stage``, for
+        the invariant checks. A label reads like "signed PREPARE"."""
         signed = self._signed.items() if stage == self._stage else ()
         return {(_label(key[0]), key[3]): d for key, d in signed if key[0] != CHECKPOINT}
 

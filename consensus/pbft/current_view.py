@@ -1,7 +1,9 @@
-"""Tracks which view a replica is in, and makes each change durable (rules 12, 15 and 23).
+"""Tracks which view a PBFT replica is in, and writes each change to its vote log on disk.
 
 A view is *pending* from the replica's VIEW-CHANGE until it accepts the NEW-VIEW, and *active* from
-then on. Only this module changes ``Core.view``, ``Core.active`` and ``Core.slot_view``.
+then on. Only this module changes these fields of ``Core``, the replica's shared state: ``view``,
+``active``, and ``slot_view``, which is the last view entered and lags behind a pending ``view``.
+It implements rules 12, 15 and 23 of ``README.md`` in this folder.
 """
 
 from __future__ import annotations
@@ -26,14 +28,16 @@ class CurrentView:
         """Persist a VIEW-CHANGE and stop taking part in lower views."""
         core = self.core
         self._leave(record)
+        # Drop the NEW-VIEWs of lower views, and the VIEW-CHANGEs up to the last view entered. The
+        # replica has collected the latter again if a crash made that view pending again.
         core.entrance.forget(core.view - 1)
-        core.views.forget(core.slot_view)  # a crash may have made that view pending again
+        core.views.forget(core.slot_view)
         core.timeouts.view_left()
         core.normal.view_left()
         core.persist(record)
 
     def enter(self, record: NewViewRecord) -> None:
-        """Begin the view of this NEW-VIEW, without votes or proposals."""
+        """Enter the view of this NEW-VIEW. The caller then handles its re-proposals."""
         core = self.core
         if core.active:
             core.normal.view_left()
@@ -44,7 +48,7 @@ class CurrentView:
             core.persist(record)
 
     def enter_epoch(self) -> None:
-        """Begin view 0 of another committee (rule 27)."""
+        """Begin view 0 of a new epoch, that is, of a new validator set (rule 27)."""
         core = self.core
         core.view = core.slot_view = 0
         core.active = True

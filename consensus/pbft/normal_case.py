@@ -3,7 +3,7 @@
 The primary proposes a batch for a *slot*, that is, a sequence number. The PREPAREs ensure that no
 other batch can win that slot in this view. The COMMITs ensure that enough replicas know this for
 every later view to keep the batch. Messages arrive in any order, so each step also checks whether
-the votes for the next one are there already.
+the votes for the next one are there already. Rule numbers refer to ``README.md`` in this folder.
 """
 
 from __future__ import annotations
@@ -204,7 +204,7 @@ class NormalCase:
         slot.advance(COMMITTED)
         view, sequence, digest = proposal.view, proposal.sequence, proposal.digest
         core.milestone("committed", view, sequence, digest)
-        if slot.load:
+        if slot.load:  # nonzero only if this replica proposed the batch
             core.proposer.committed(slot, proposal.batch)
         certificate = CommitCertificate(core.committee.epoch, view, sequence, digest, commits)
         self.decide(slot, proposal.batch, certificate)

@@ -1,4 +1,4 @@
-"""Buffers QBFT messages that arrive before their height or round (rule 14).
+"""Buffers QBFT messages that arrive before their height or round (rule 14 of ``README.md``).
 
 A faster peer may already vote on the next block, or in a later round (field ``view``) of this one.
 Its messages are handled once this replica gets there. The buffer has a limit for each sender.
@@ -31,6 +31,7 @@ class EarlyMessages:
     def is_early(self, message: HeightMessage) -> bool:
         """Whether a message is for a later height or round, and must be buffered."""
         core = self.core
+        # ``is_open`` is false while this replica can't vote on ``core.height`` yet.
         if message.sequence != core.height or not core.is_open:
             return message.sequence >= core.height
         return isinstance(message, Prepare | Commit) and message.view > core.view
@@ -52,7 +53,7 @@ class EarlyMessages:
         That happens to a replica whose own state was wrong. It needs the room for the next heights.
         """
         last = self.core.height + self.core.limits.heights_ahead
-        self.kept.pick(lambda message: message.sequence <= last, lambda _message: False)
+        self.kept.pick(lambda message: message.sequence <= last, is_due=lambda _message: False)
 
     def take(self) -> None:
         """Handle the buffered messages that are due at a new height or round."""

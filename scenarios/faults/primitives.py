@@ -5,7 +5,7 @@ For example, the fault ``isolate`` is two ``Cut`` actions, one for each directio
 
 Node names in primitives are selectors (``primary``, ``role:exchange``), resolved each time a fault
 begins. Primitives on the same link, CPU, disk or clock combine regardless of their order in the
-file; see ``docs/reference/faults-and-adversary.md``.
+file; see ``docs/reference/faults-and-adversary.md``. Fields ending in ``_ppm`` are millionths.
 """
 
 from __future__ import annotations
@@ -39,7 +39,8 @@ class OnNodes(Primitive, frozen=True, kw_only=True):
 
 
 class OnLinks(Primitive, frozen=True, kw_only=True):
-    """Base of primitives on links. A subclass's ``IDLE`` is reported only if a message was sent."""
+    """Base of primitives on links. If no message used the links at all, this class's ``IDLE`` is
+    reported instead of the subclass's."""
 
     IDLE = "no message went over its links"
 
@@ -68,8 +69,8 @@ class Partition(OnLinks, frozen=True, kw_only=True):
 
 
 class Gate(OnLinks, frozen=True, kw_only=True):
-    """Stops messages as they arrive, on links that close as a ``stage`` fault proceeds. The fields
-    are that fault's."""
+    """Stops messages as they arrive at the ``isolated`` validators and, some ``steps`` after the
+    event ``cue``, at the others too. ``scenarios.faults.stage`` documents the fields."""
 
     IDLE = "no message arrived on a closed link"
 
@@ -106,9 +107,13 @@ class Link(Directed, frozen=True, kw_only=True):
 class Down(OnNodes, frozen=True, kw_only=True):
     """Stops the processes of ``nodes``; they boot from disk when the fault ends.
 
-    ``durable`` keeps synced data and ``amnesia`` none; ``rejoins`` is amnesia that goes undetected
-    at boot. ``restart`` keeps all written data, because the operating system survives; it boots a
-    node that is already down at once, ending the earlier fault for that node.
+    ``mode`` says what the disk keeps:
+
+    - ``durable``: the synced data, as after a power cut.
+    - ``amnesia``: nothing.
+    - ``rejoins``: nothing, and the node doesn't notice that at boot.
+    - ``restart``: all written data, because the operating system survives. A node that another
+      fault had stopped boots at once.
     """
 
     IDLE = "whom it hit was down already"
@@ -125,7 +130,7 @@ class Slow(OnNodes, frozen=True, kw_only=True):
 
 
 class Leave(OnNodes, frozen=True, kw_only=True):
-    """Tells each running validator among ``nodes`` to call for the view after its own."""
+    """Makes each running validator among ``nodes`` start a view change."""
 
     IDLE = "it hit no validator that could vote"
 
@@ -164,17 +169,20 @@ class Flap(Directed, frozen=True, kw_only=True):
 
 
 PICKED = 0
-"""The ``nth`` of a fault that lists the numbers of its messages in ``picks``.
+"""The value of ``Mangle.nth`` for a fault that selects its messages by a list of numbers,
+``picks``.
 
-The list itself stays out of the action, because the action seeds the fault's random numbers. These
-must be the same before and after a test has recorded its choices in ``picks``.
+That list is not a field of the primitive, whose encoding seeds the fault's random numbers. When a
+test is saved, its choices of messages are written to ``picks``, which must not change those
+numbers.
 """
 
 
 class Mangle(Directed, frozen=True, kw_only=True):
     """Drops, delays, duplicates, replays or corrupts matching messages on the given links.
 
-    Exactly one of the last five fields is set. A filter that is None or empty matches everything.
+    The first five fields filter messages; one that is None or empty matches all. ``nth`` selects
+    only the n-th match, and ``ppm`` a random share. Exactly one of the last five fields is set.
     """
 
     IDLE = "no message matched"
@@ -341,8 +349,11 @@ class HostileInRound(Hostile, frozen=True, kw_only=True):
 
 
 class Priorities(OnLinks, frozen=True, kw_only=True):
-    """Delays messages to the k-th of ``nodes`` (from 0) by k times ``step_us``. Messages to
-    ``nodes`` are counted from 1; at each count in ``changes``, the receiver moves to last place."""
+    """Ranks ``nodes``, and delays each message by ``step_us`` times its receiver's rank (from 0).
+
+    The messages to ``nodes`` are numbered from 1. The receiver of a message whose number is in
+    ``changes`` drops to the last rank.
+    """
 
     IDLE = "all messages went to the first in its order"
 

@@ -49,6 +49,7 @@ _NUMBER: Final = re.compile(
     r"(?P<digits>[.,]?\d[\d.,]*)(?P<power>e[+-]?\d{1,3})?(?P<after>[^\d,()+-]*)",
     re.IGNORECASE,
 )
+"""Matches a number with any text before and after it, such as "Rs. 1,500.25" or "5e3 kg"."""
 _NEGATIVE: Final = re.compile(r"\((.*)\)(?![\d.,])")
 """Matches a negative number in accounting notation, such as (100)."""
 _GROUPED: Final = re.compile(r"\d{1,3}(,\d{2,3})*,\d{3}|\d{1,3}(\.\d{2,3})*\.\d{3}")
@@ -70,21 +71,23 @@ _SIGNED: Final = re.compile(
 )
 """Matches amounts like +$5, -$5, ($5), 5.00- and 5 Dr."""
 _LAST_PLUS: Final = re.compile(r"(?<=\d[.,]\d\d) ?\+$")
+"""Matches the plus at the end of "5.00+"."""
 _UNIT_TEXT: Final = re.compile(rf"[^\W_][.:]?|[\s%{CURRENCY_SIGNS}]|[,'\u2019](?=000)")
+"""Matches the characters that a unit may have, as in "Rs.", "%" or "$'000"."""
 
 
 def plain_sign(text: str) -> str:
     """Rewrite any notation of an amount's sign as a plus or minus right before its digits."""
     if len(text) > MAX_TEXT or text.replace(".", "").isdecimal():
         return text
-    bare = _LAYOUT.sub("", _DASH.sub("-", _QUOTED.sub(r"\2", text)))
-    bare = _LAST_PLUS.sub("", bare)
-    signed = _SIGNED.fullmatch(bare)
+    cleaned = _LAYOUT.sub("", _DASH.sub("-", _QUOTED.sub(r"\2", text)))
+    cleaned = _LAST_PLUS.sub("", cleaned)
+    signed = _SIGNED.fullmatch(cleaned)
     if signed is None:
-        return bare
+        return cleaned
     before, sign, *rest = signed.groups("")
-    digits = r"(?=\d|(?<![^\W\d])[.,]\d)"  # the point of "Rs.5" is not a decimal mark
-    return re.sub(digits, sign or "-", before + "".join(rest), count=1)
+    first_digit = r"(?=\d|(?<![^\W\d])[.,]\d)"  # the point of "Rs.5" is not a decimal mark
+    return re.sub(first_digit, sign or "-", before + "".join(rest), count=1)
 
 
 def stray_symbol(unit: str) -> str:
@@ -126,8 +129,9 @@ def decimal_mark(digits: str) -> str:
     if len(marks) > 1:
         return "," if marks[0] == "." else "."
     before, _, after = digits.partition(marks[0])
-    both = len(after) == 3 and 1 <= len(before) <= 3 and before.strip("0") != ""
-    return "?" if both else marks[0]
+    # "1,234" may mean either, whereas "0,234", "1234,567" and "1,23" must have decimals.
+    is_ambiguous = len(after) == 3 and 1 <= len(before) <= 3 and before.strip("0") != ""
+    return "?" if is_ambiguous else marks[0]
 
 
 class Numbers:
@@ -144,8 +148,8 @@ class Numbers:
         """The first number whose only separator may mark thousands or decimals."""
         self.mark: Final = setting or next(iter(example_by_mark), "")
         self.contrary: Final = tuple(example_by_mark.values()) if len(example_by_mark) > 1 else ()
-        """Two numbers with different decimal marks, if there are such."""
-        self._english = separator == ","
+        """Two of the column's numbers whose decimal marks differ; empty if all agree."""
+        self._has_comma_separator = separator == ","
         self.likely_mark: Final = "," if separator == ";" else "."
         """The decimal mark that is usual with the column separator; only for suggestions."""
 
@@ -160,11 +164,12 @@ class Numbers:
         return Decimal(f"{parts.sign}{digits}{parts.power}"), parts.unit
 
     def _plain(self, text: str, digits: str) -> str:
+        """Rewrite the ``digits`` of the cell ``text`` with a decimal point and no grouping."""
         if self.contrary:
             one, other = self.contrary
             raise Misformatted(f'"{one}" and "{other}" use different decimal marks; {_SAY_MARK}')
         mark = self.mark or decimal_mark(digits)
-        if mark == "?" and self._english and "." in digits:
+        if mark == "?" and self._has_comma_separator and "." in digits:
             mark = "."  # commas between columns leave the point for decimals
         if mark == "?":
             raise AmbiguousMark(
@@ -183,7 +188,7 @@ _ENGLISH: Final = (
     "january", "february", "march", "april", "may", "june", "july", "august", "september",
     "october", "november", "december",
 )  # fmt: skip
-"""The months that are read without loading any locale."""
+"""The English names of the months. Other languages are looked up only when these don't match."""
 MONTHS: Final = tuple(name[:3] for name in _ENGLISH)
 _MONTH: Final = r"(?P<name>[a-z]{3,9})\.?"
 _YEAR: Final = r"(?P<year>\d{4}|'?\d\d)"
@@ -205,17 +210,17 @@ _NAMED: Final = (
 _YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]|(?=\d{3}))(\d\d?)\2(\d\d?)")
 _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)")
 _BEFORE_CLOCK: Final = re.compile(rf"\D*{_YEAR_LAST.pattern},?\s\D*\d\d? ?[:.h] ?\d\d")
-"""Matches such a date before a time, whatever words or zone that time has."""
+"""Matches a ``_YEAR_LAST`` date that a time of day follows, in whatever notation."""
 _SHORT_DAY_LAST: Final = re.compile(r"(\d\d)([-/.])(\d\d?)\2(\d)")
 """Matches a date such as 27/4/1, whose last number is too short for a year."""
 _DATE_LIKE: Final = re.compile(r"(?<!\d)\d\d?\W{1,2}\d\d?\W{1,2}\d\d")
 _COMPACT: Final = re.compile(r"(\d\d)()(\d\d)(\d\d|(?:19|20)\d\d)")
-"""Matches six digits, or eight that end in a year, in the groups of ``_YEAR_LAST``. The latter
-can't be YYYYMMDD, because their month would be 19 or 20."""
+"""Matches a date without separators, such as 030421 or 03042021, with the same groups as
+``_YEAR_LAST``. Such eight digits can't be YYYYMMDD, because the month would be 19 or 20."""
 SIX_DIGITS: Final = re.compile(r"\d{6}(?:[T ,_-].*)?")
 """Matches a date of six digits, and any time of day after it."""
 _NEAR_DAYS: Final = 366
-"""The maximum distance from the run's first day at which a reading of a date is plausible."""
+"""How many days from the simulated run's first day a date may lie, to count as plausible."""
 
 
 class Dates:
@@ -248,29 +253,31 @@ class Dates:
                 self.order = "month-first"
 
     def date(self, text: str, six_digits: str = "") -> date:
-        """Parse a cell as a date. ``six_digits`` is the order of such dates in the cell's column,
-        if the run's dates reveal it. Raises ``Unclear``."""
-        alone, _ = date_and_weekdays(text, self._codes)
+        """Parse a cell as a date. Raises ``Unclear``.
+
+        ``six_digits`` is the ``DateOrder`` for dates such as 210403, if ``order_near`` found one.
+        """
+        bare_date, _ = date_and_weekdays(text, self._codes)
         for pattern in _NAMED:
-            parts = pattern.fullmatch(alone)
+            parts = pattern.fullmatch(bare_date)
             if parts is not None and parts["name"][:3] in MONTHS:
                 month = MONTHS.index(parts["name"][:3]) + 1
-                # Another language may begin another month alike: "marras" is November in Finnish.
+                # A foreign month may begin like another English one: Finnish "marras" is November.
                 if not _ENGLISH[month - 1].startswith(parts["name"]):
-                    months = {number for _, number, _ in worded_dates(alone, self._codes)}
+                    months = {number for _, number, _ in worded_dates(bare_date, self._codes)}
                     month = months.pop() if len(months) == 1 else month
                 return _date(text, parts["year"].lstrip("'"), month, int(parts["day"]))
         if parts := year_last(text, self._codes):
             return _in_order(text, parts, self._order_of(text, parts, six_digits))
-        if self.order == "year-first" and (parts := _SHORT_DAY_LAST.fullmatch(alone)):
+        if self.order == "year-first" and (parts := _SHORT_DAY_LAST.fullmatch(bare_date)):
             return _in_order(text, parts, self.order)
-        if parts := _YEAR_FIRST.fullmatch(alone):
+        if parts := _YEAR_FIRST.fullmatch(bare_date):
             return _date(text, parts[1], int(parts[3]), int(parts[4]))
-        if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
+        if re.fullmatch(r"[3-6]\d{4}(\.0*)?", bare_date):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
-        readings = sorted(worded_dates(alone, self._codes))
+        readings = sorted(worded_dates(bare_date, self._codes))
         if len(readings) == 1:
             year, month, day = readings[0]
             return _date(text, str(year), month, day)
@@ -278,12 +285,12 @@ class Dates:
             shown = " or ".join(f"{year}-{month:02}-{day:02}" for year, month, day in readings)
             raise Misformatted(f'"{text}" may be {shown}; write the dates like that')
         hint = '; if its year is first, set dates = "year-first"'
-        if self._is_stated or not _SHORT_DAY_LAST.fullmatch(alone):
+        if self._is_stated or not _SHORT_DAY_LAST.fullmatch(bare_date):
             hint = ""
         raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"{hint}')
 
     def _order_of(self, text: str, parts: re.Match[str], six_digits: str) -> str:
-        """The order of a date whose year is last or short. Raises ``AmbiguousOrder``."""
+        """Decide the ``DateOrder`` for a match of ``year_last``. Raises ``AmbiguousOrder``."""
         if len(parts[4]) == 2:
             if self._is_stated:
                 return self.order
@@ -301,7 +308,8 @@ class Dates:
 
 
 def year_last(text: str, codes: Codes) -> re.Match[str] | None:
-    """Match a date in numbers whose year is last or short."""
+    """Match a date such as 3/4/2021, 3/4/21 or 030421. With two digits, the last number need not
+    be the year. The groups are: first number, separator, second number, last number."""
     alone, _ = date_and_weekdays(text, codes)
     return _YEAR_LAST.fullmatch(alone) or _COMPACT.fullmatch(alone)
 
@@ -316,35 +324,40 @@ def _in_order(text: str, parts: re.Match[str], order: str) -> date:
 
 
 def order_near(texts: Iterable[str], first_day: date) -> str:
-    """The order in which some dates of six digits are within a year of the run's first day;
-    empty if there is none, or several that give different dates."""
-    cells = [found for text in texts if (found := _COMPACT.fullmatch(text[:6]))]
+    """Infer the ``DateOrder`` of six-digit dates from the first day of the simulated run.
+
+    Returns the order under which the dates lie within a year of ``first_day``: for a run in 2021,
+    210403 is year-first. Returns "" if no order fits, or if several do and give different dates.
+    """
+    cells = [match for text in texts if (match := _COMPACT.fullmatch(text[:6]))]
     near: dict[tuple[date, ...], str] = {}
     for order in get_args(DateOrder):
         days = []
-        for found in cells:
+        for match in cells:
             with suppress(Unclear):
-                day = _in_order(found[0], found, order)
+                day = _in_order(match[0], match, order)
                 if abs((day - first_day).days) <= _NEAR_DAYS:
                     days.append(day)
         if days:
             near.setdefault(tuple(days), order)
-    # A log lies near the run as a whole, and a list of holidays only in part.
+    # Prefer an order under which all dates are near, as those of a transaction log are. Otherwise
+    # some must do, since a list of holidays may span many years.
     fitting = [days for days in near if len(days) == len(cells)] or list(near)
     return near[fitting[0]] if len(fitting) == 1 else ""
 
 
 def date_and_weekdays(text: str, codes: Codes) -> tuple[str, set[int]]:
-    """A date in lower case without its weekday and time, and the days that its weekday may mean."""
-    alone = _TIME.sub("", text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS).strip()).strip()
+    """Split a cell into its date, in lower case and without weekday or time, and the weekdays
+    (0 is Monday) that it may name. A foreign abbreviation can stand for several weekdays."""
+    bare_date = _TIME.sub("", text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS).strip()).strip()
     weekdays: set[int] = set()
-    if english := _WEEKDAY.search(alone):
-        alone = _TIME.sub("", _WEEKDAY.sub("", alone, count=1)).strip()
+    if english := _WEEKDAY.search(bare_date):
+        bare_date = _TIME.sub("", _WEEKDAY.sub("", bare_date, count=1)).strip()
         weekdays = {_DAYS.index(english[1] or english[2])}
-    elif not any(pattern.fullmatch(alone) for pattern in _NAMED):
-        alone, weekdays = without_weekday(alone, codes)
-    spaced = _SPACED_DATE.fullmatch(alone)
-    return ".".join(spaced.groups()) if spaced else alone, weekdays
+    elif not any(pattern.fullmatch(bare_date) for pattern in _NAMED):
+        bare_date, weekdays = without_weekday(bare_date, codes)
+    spaced = _SPACED_DATE.fullmatch(bare_date)
+    return ".".join(spaced.groups()) if spaced else bare_date, weekdays
 
 
 def _date(text: str, year: str, month: int, day: int) -> date:

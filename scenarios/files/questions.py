@@ -1,12 +1,15 @@
 """Builds the one message that lists all questions about a data file that could not be read.
 
-A *question* is an ``OptionNeeded`` error: the file is ambiguous, and one of its options in the
-scenario would settle the matter. The message ends with options to fill in, such as ``balances = {
-file = "cash.csv", decimal = "?" }``. It never fills in an answer itself, so pasting it unread can't
-misread the file.
+A user's CSV file or spreadsheet is read with *options* from the scenario. A *question* is an
+``OptionNeeded`` error: the file is ambiguous, and an option would settle the matter. The message
+ends with the options to fill in, each with "?" (``OPEN``) as its value:
+
+    balances = { file = "cash.csv", decimal = "?" }
+
+No answer is filled in, so a user who pastes that line without thought can't misread the file.
 
 A reader stops at its first question. To find the later ones, the file is read again with example
-answers, which are then discarded. Such a reading is called a *trial*.
+answers, and the result is discarded. Such a reading is called a *trial*.
 """
 
 from __future__ import annotations
@@ -73,23 +76,26 @@ def refusal(
     given = options.stated()
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
     lines = [f"{options.file} {task}"]
+    # A question's ``guesses`` are the meanings of columns that a trial assumed on the way to it.
+    # The questions that depend on no guess come first.
     ordered = sorted(asked, key=lambda question: bool(question.guesses))
     for guesses, group in groupby(ordered, key=lambda question: question.guesses):
         if guesses:
             lines.append(f"# only if the meanings are like {inline(guesses)}, which is a guess:")
         lines += [f"# {line}" for question in group for line in _comment(question, options)]
     for question in asked:
-        given = merged(merged(given, _masked(question.options)), question.certain)
+        given = merged(merged(given, _mask_values(question.options)), question.certain)
     if error is not None:
         lines.append(f"# a trial with example answers ends at {explained(error, options)}")
-    return [*lines, _written(given, options.summary.field)]
+    return [*lines, _format_options(given, options.summary.field)]
 
 
 def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
-    """Turns the proposals about a successfully read file into warnings and notes.
+    """Reports the *proposals* that a reader made about a file that it could read.
 
-    A proposal suggests a setting, which is shown only if a trial can read the file with it. The
-    directory of parties in ``options`` must be as it was before the file was read.
+    A proposal is a doubt, with a setting that would read the file differently. That setting is
+    suggested only if a trial succeeds with it. The caller must pass ``options.directory``, the list
+    of known parties, as it was before the file was read.
     """
     summary = options.summary
     for proposal in summary.proposals:
@@ -143,12 +149,15 @@ class _Trials:
     def questions_after(
         self, question: OptionNeeded, options: Reading
     ) -> tuple[list[OptionNeeded], FileError | None]:
-        """Returns ``question`` and the questions that follow from its example answers, with any
-        error that ended the trials. Answers that lead to an error count only if all do."""
+        """Tries each example answer to ``question``. Returns that question and all later ones, and
+        the error that ended the trials, if any.
+
+        Answers whose trials end in an error are ignored. If all of them do, the first one counts.
+        """
         outcomes = []
         for example in question.examples:
-            if (further := options.assuming(example)) != options.resolved():
-                outcomes.append(self.questions_from(further))
+            if (answered_options := options.assuming(example)) != options.resolved():
+                outcomes.append(self.questions_from(answered_options))
                 meanings = example.get("meanings", {})
                 guesses = {name: field for name, field in meanings.items() if field != IGNORE}
                 for later in outcomes[-1][0]:
@@ -164,9 +173,8 @@ class _Trials:
 
 
 def sampled(sheet: Sheet) -> Sheet:
-    """Reduces a long sheet to a sample for trials: the rows at both ends, and for each column the
-    first row with an empty cell and the first row with each of its first ``_SAMPLED_VALUES``
-    values."""
+    """Reduces a long sheet to a sample for trials. It keeps the rows at both ends. For each column,
+    it also keeps one row for each of its first distinct values, and one with an empty cell."""
     count, size = len(sheet.rows), sum(len(row.cells) for row in sheet.rows)
     if max(count, size // 10) <= MAX_UNSAMPLED:
         return sheet
@@ -184,7 +192,8 @@ def _is_covered(question: OptionNeeded, asked: Sequence[OptionNeeded]) -> bool:
     needed = question.options
     if any(isinstance(value, list) for value in needed.values()):
         return any(earlier.options == needed for earlier in asked)
-    # A question on which column to read or filter by is also answered by that column's meaning.
+    # The options ``columns`` and ``where`` pick columns by their headers. A question about them is
+    # also settled by an answer for ``meanings``, which says what the same headers hold.
     headers = {*needed.get("columns", {}).values(), *needed.get("where", ())}
     paths = (
         {("meanings", header) for header in headers}
@@ -196,12 +205,12 @@ def _is_covered(question: OptionNeeded, asked: Sequence[OptionNeeded]) -> bool:
 
 
 def _paths(options: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:
-    """Yield the name of each option, with the key for each entry of a table."""
+    """Yield the path of each option: ("decimal",), or ("units", "amount") for a table's entry."""
     for name, value in options.items():
         yield from ((name, key) for key in value) if isinstance(value, dict) else [(name,)]
 
 
-def _masked(options: Mapping[str, Any]) -> dict[str, Any]:
+def _mask_values(options: Mapping[str, Any]) -> dict[str, Any]:
     """The options with a "?" in place of each value."""
 
     def mask(name: str, value: Any) -> Any:
@@ -215,7 +224,7 @@ def _masked(options: Mapping[str, Any]) -> dict[str, Any]:
 def _comment(question: OptionNeeded, options: Reading) -> list[str]:
     """The lines that explain a question: its example answer, sample values and possible answers."""
     example = answered(question.options)
-    # A list without the scenario's entries would drop them if it were pasted.
+    # Keep the entries that a list already has in the scenario, or pasting it would drop them.
     lists = {
         name: getattr(options, name) for name, value in example.items() if isinstance(value, list)
     }
@@ -228,8 +237,8 @@ def _comment(question: OptionNeeded, options: Reading) -> list[str]:
     ]
 
 
-def _written(given: dict[str, Any], field: str) -> str:
-    """A file's options as TOML, or as Python for a DataFrame."""
+def _format_options(given: dict[str, Any], field: str) -> str:
+    """Formats a file's options as TOML, or as a Python dict if the data came from a DataFrame."""
     if given.pop("text", None) is None or given["file"] != FRAME:
         return f"{field.rpartition('.')[2]} = {inline(given)}"
     return json.dumps(given, ensure_ascii=False).replace(f'"{FRAME}"', "frame", 1)

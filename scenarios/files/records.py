@@ -1,8 +1,9 @@
-"""The types in which all readers of data files see a table, and the parsing of its cells.
+"""The types in which a user's CSV file or spreadsheet is read, and the parsing of its cells.
 
-A reader describes each field that it expects, such as "amount", by a ``Column``. ``table.read``
-then returns a ``Table`` with one ``Record`` for each row of data. A *scale* is a multiplier of
-amounts, such as "million" or "K".
+A reader, such as that of a payment log, describes each field that it expects by a ``Column``.
+``table.read`` then returns a ``Table`` with one ``Record`` for each row of data. The *options* are
+the file's settings in the scenario, such as which header holds which field. A *scale* is a
+multiplier of amounts, such as "million" or "K".
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
 
 SECTION: Final = "section"
-"""The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""
+"""The pseudo-header by which the options ``where`` and ``ignore`` refer to ``Record.section``."""
 
 HARMLESS: Final = re.compile(
     r"(notes?|remarks?|comments?|description|memo|narrative"
@@ -50,7 +51,7 @@ ERRORS: Final = (
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
 """The cell texts that mean that there is no amount."""
 _OVERPUNCHED: Final = re.compile(r"0\d+[A-R]")
-"""Matches a padded number in COBOL's signed format, whose K and M are no scales."""
+"""Matches a mainframe number such as 00012K. Its letter is a signed last digit, not a scale."""
 _PLACEHOLDER: Final = re.compile(r"[\W_0]*|nan|NaN|(?i:n[/.]?a\.?|nil|null|none|unknown|tb[acd])")
 
 
@@ -73,19 +74,19 @@ class Column(msgspec.Struct, frozen=True):
     alternative: str = ""
     """The key of a column that can take the place of this required one."""
     replaces: str = ""
-    """The key of a required column that this one replaces, if the options map a header to this one,
-    or if no header can be the required column."""
+    """The key of a required column that this one can stand in for. It does so if the options name
+    this column, or if the table has no unknown header that might be the required column."""
     doubtful: Collection[str] = ()
     """The ``names`` that are ambiguous; the user must confirm them if the table has unknown
     headers."""
     summed: bool = False
     """Whether a row of totals holds the sum of this column."""
     meaning: str = ""
-    """Explains the field where a question lists it as a choice."""
+    """Explains the field when an error message asks the user what a column holds."""
     ranked: bool = False
     """Whether ``names`` is in order of preference, so that two matching headers are no error."""
     fits: Callable[[str], bool] | None = None
-    """A test that the cells must pass if the column's header has several meanings."""
+    """A test of a cell's text. An ambiguous header matches only if some cell below it passes."""
     description: str = ""
     """Describes the column in the manual's list of the columns of a log."""
 
@@ -97,7 +98,8 @@ class CellEntry(msgspec.Struct, frozen=True, gc=False):
     line: int
     column: int
     format: str = ""
-    """The cell's number format in a workbook, if that format contains text, pads or divides."""
+    """The cell's number format in a workbook, if that changes what the user sees: by adding text or
+    leading zeros, or by dividing the number."""
 
     @property
     def text(self) -> str:
@@ -154,7 +156,8 @@ class Table(msgspec.Struct, frozen=True):
     formats: dict[int, frozenset[str]] = {}
     """In a workbook, the number formats of each column that is read, by its number from 1."""
     settled: dict[tuple[str, str, str], tuple[str, int | None]] = {}
-    """Caches the asset and scale of numbers without a unit, by (field, row's asset, currency)."""
+    """Caches the asset and scale that apply to numbers without a unit. The key is (the column's
+    key, the row's asset, its currency)."""
     own_units: dict[str, str] = {}
     """Each column's unit as the file states it, whatever the options say."""
     six_digits: Callable[[int], str] | None = None
@@ -183,7 +186,8 @@ class Table(msgspec.Struct, frozen=True):
             raise _at(cell, error) from None
 
     def marks(self, key: str) -> frozenset[str]:
-        """The distinct units beside the numbers of a column, without signs and "Cr" for credit."""
+        """The distinct units, such as "EUR" or "%", beside the numbers in the column ``key``. A
+        trailing "Cr" (credit) is removed."""
         if key not in self._marks:
             numbers = (written(plain_sign(str(cell.value))) for cell in self.column(key))
             units = {number.unit for number in numbers if number}
@@ -202,7 +206,8 @@ class Table(msgspec.Struct, frozen=True):
         number, unit = self.number(CellEntry(text, cell.line, cell.column))
         symbol = unit and stray_symbol(unit)
         may_be_scale = unit.lower() in ("k", "m", "b") and text.startswith(unit)
-        if symbol or may_be_scale:  # as in S/5, and in K5, which is five kwacha
+        # Try the local currency signs first: "S/5" is five soles, and "K5" may be five kwacha.
+        if symbol or may_be_scale:
             currencies = [code for code in self.codes if unit in signs_of(code)]
             if len(currencies) == 1:
                 return number, currencies[0]
@@ -244,4 +249,5 @@ class Table(msgspec.Struct, frozen=True):
 
 
 def _at(cell: CellEntry, error: Unclear) -> FileError:
+    """Convert a parser's error into one that names the cell's line and column."""
     return FileError(str(error), cell.line, cell.column, Remedy.GENERAL.unless_stated(error))

@@ -1,4 +1,9 @@
-"""Finds the account into which each securities account's coupons and redemptions are paid."""
+"""Pairs each securities account with the cash account that should get its coupons and redemptions.
+
+A scenario need not state that account. The loader then infers it from the accounts' names
+(``bank-a/bonds`` goes with ``bank-a/cash``), or from the account that pays for the purchases. The
+two accounts must have the same owner and the same custodian (the bank that keeps them).
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ USUAL_NAMES: Final = ("bonds", "cash")
 def usual_cash_accounts(accounts: Sequence[AccountSpec]) -> dict[str, str]:
     """Map each ``NAME/bonds`` to ``NAME/cash``, where they have the same owner and custodian."""
     by_id = {account.id: account for account in accounts}
-    return dict(pair for pair in _named(by_id, *USUAL_NAMES) if _belong_together(by_id, *pair))
+    return dict(pair for pair in _by_name(by_id, *USUAL_NAMES) if _belong_together(by_id, *pair))
 
 
 def paying_accounts(
@@ -38,7 +43,9 @@ def paying_accounts(
 def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[tuple[str, str]]:
     """Yield each (securities account, cash account) with which a workload may buy."""
     if isinstance(workload, Auction | Dvp | Log):
-        yield from _named(accounts, workload.securities, workload.cash)
+        yield from _by_name(accounts, workload.securities, workload.cash)
+    # A script spells out its transactions: bids and orders name both accounts, and a trade has a
+    # delivery leg and a payment leg.
     for step in workload.steps if isinstance(workload, Script) else ():
         match step.body:
             case {"securities_account": str(holding), "cash_account": str(cash)}:
@@ -47,17 +54,18 @@ def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[
                 yield holding, cash
 
 
-def _named(
+def _by_name(
     accounts: Mapping[str, AccountSpec], securities: str, cash: str
 ) -> Iterator[tuple[str, str]]:
     """Pair each account ``NAME/<securities>`` with the id ``NAME/<cash>``."""
     for id_, account in accounts.items():
         if account.owner and id_ == account_id(account.owner, securities):
-            yield id_, account_id(account.owner, cash)  # A long id is shortened in its own way.
+            yield id_, account_id(account.owner, cash)  # which shortens an id that is too long
         elif id_.endswith(f"/{securities}"):
             yield id_, id_.removesuffix(securities) + cash
 
 
 def _belong_together(accounts: Mapping[str, AccountSpec], holding: str, cash: str) -> bool:
+    """Whether both accounts exist, and have the same owner and the same custodian."""
     one, other = accounts.get(holding), accounts.get(cash)
     return bool(one and other and (one.owner, one.custodian) == (other.owner, other.custodian))

@@ -1,36 +1,37 @@
-"""The order of the plan: which earlier steps must have a result before a step is sent.
+"""The order of a scenario's transactions: which earlier ones must have a result before one is sent.
 
-A *step* is a planned transaction, and an *instant* is one planned time. After an outage many steps
-are due at once, and without this order a bid could reach the ledger before its auction opens.
+A *step* is a planned transaction, and the steps with the same planned time form an *instant*. After
+an outage many steps are due at once, and without an order a bid could reach the ledger before its
+auction opens. ``places`` computes the order, ``chainsim.simulation.dispatch`` follows it, and the
+check ``step-order`` verifies it.
 
-The plan is cut into *rounds*. Each DAY_OPEN is a round, before the other steps of its instant. So
-is each instant with an *operator's step*, and so is the *business* between two of them: orders,
-bids, trades and payments. A step waits for all earlier rounds. Within its round, it waits for the
-earlier steps on its deal or on its accounts. Steps of one instant race, except that a deal is
-opened first. The steps of intraday credit have rounds of their own: the terms and the draws at the
-start of their instant, and the repayments at its end (``PHASES``).
+A step is either *business* (bids, trades, payments, transfers, minting or burning cash), or an
+*operator's step* (anything else, such as a licence, a coupon or the opening of an auction). The
+plan is cut into *rounds*, and a step waits for all earlier rounds:
 
-Business also includes transfers, and the minting and burning of cash. An operator's step is any
-other, such as a fixing, an attestation, a licence, a freeze, a coupon, or the opening, closing or
-settlement of an offer. A script's step with ``wait = true`` makes its instant a round too.
+- Each DAY_OPEN is a round, before the other steps of its instant.
+- An instant is a round if it has an operator's step, or a scripted step with ``wait = true``.
+- All the business between two such rounds is one round.
+- The steps of intraday credit get rounds at the start and the end of their instant (``PHASES``).
 
-Some steps have *no order*: each is sent at its time, and no step waits for it. These are steps with
-``wait = false``, ``requests``, transfers of cash that aren't ``ordered``, and the transactions of
-faults.
+Within its round, a step waits for the earlier steps on its accounts or its *deal* (one trade,
+queued payment or sealed bid). Steps of one instant race, except that a deal is opened first.
 
-From schema 5 of the file format, three kinds of step wait for earlier rounds, but hold up no later
-round. Each belongs to named *groups*, and only steps that await such a group wait for it:
+Some steps have no order: each is sent at its time, and no step waits for it. These are steps with
+``wait = false``, ``requests``, cash transfers that aren't ``ordered``, and those of faults.
 
-- An authority's restrictive order, such as a freeze, is *unannounced*: it races with its target's
-  payments after an outage. Its signers, later orders, and steps that may undo it wait for it.
-- A ``move`` (an investor's change of custodian) is awaited by steps on its accounts, and by orders
-  against its parties.
-- ``admit`` and ``expel``, which change the validators' *seats*, are awaited by later changes of
-  seats and by a script's transactions. With ``wait = true``, they do hold up their round.
+In files with ``schema = 5`` or later, three kinds of step wait for earlier rounds, but don't hold
+up later ones. Each joins named *groups*, and a later step waits only for the groups that concern
+it:
+
+- An authority's restrictive order, such as a freeze, is *unannounced*: after an outage it races
+  with its target's payments. Only its signers' steps, later orders, and its reversal wait for it.
+- A ``move`` is an investor's change of custodian. Steps on its accounts wait for it, and so do
+  orders against its parties.
+- ``admit`` and ``expel`` change the validator set (the *seats*). Later such changes and scripted
+  transactions wait for them. With ``wait = true``, they do hold up later rounds.
 
 A step with ``wait = true`` waits for all three kinds.
-
-``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
 
 from __future__ import annotations
@@ -68,7 +69,8 @@ ALL_SEATS: Final = "all changes of seats"
 """The group of the steps of ``admit`` and ``expel``."""
 
 PHASES: Final[dict[Ordering, int]] = {"day-terms": -2, "day-start": -1, "day-end": 1}
-"""The orderings whose steps come before (negative) or after the other steps of their instant."""
+"""The sort keys of intraday credit within an instant: its terms are set and it is drawn before the
+other steps, and it is repaid after them."""
 _DAY_OPEN_PHASE: Final = -3
 
 
@@ -95,9 +97,10 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     overlap_us: int = 0
     """The step doesn't wait for steps on its accounts planned at most this long before it."""
     debits: tuple[Debit, ...] = ()
+    """The amounts that the step takes from accounts."""
     needs_funds: bool = False
-    """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
-    Such a step overlaps others only if the balances on the ledger cover it."""
+    """Whether the ledger would refuse the step for lack of funds, instead of queueing it. Such a
+    step uses ``overlap_us`` only if the balances already cover its ``debits``."""
     order_groups: tuple[str, ...] = ()
     """The groups to which the step belongs, if it is an unannounced order, a move or a change of
     seats."""
@@ -162,7 +165,8 @@ def opens_day(step: Submission) -> bool:
 def body_of(step: Submission) -> tx.Body | None:
     """The body of a planned transaction; None if it is malformed."""
     if step.expect_code == E_SCHEMA:
-        # Earlier releases couldn't decode a negative yield, and their scripts keep their order.
+        # The script expects this step to be unreadable. Decode it under version 6 of the ledger's
+        # rules, which can't read a negative yield, so that older scripts keep their order.
         transaction = tx.decode_under(RULES_V6, step.operation)
     else:
         transaction = tx.decode(step.operation)
@@ -178,9 +182,10 @@ def places(
 ) -> Iterator[Place | None]:
     """Yield each planned transaction's ``Place``, or None for one that waits for no other.
 
-    ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
-    don't wait for such recent ones on their accounts, so that the order limits no load.
-    With ``seats_hold_rounds``, all later steps wait for ``admit`` and ``expel``, as up to 0.15.0.
+    ``overlap_us`` is the time that a healthy network takes for a transaction. Some steps don't wait
+    for steps planned within that time before them, or the order would cap a load test's rate.
+    ``unannounced_orders`` turns on the groups of schema 5. With ``seats_hold_rounds``, all later
+    steps wait for ``admit`` and ``expel``, as they did up to release 0.15.0.
     """
     placer = _Placer(overlap_us)
     groups: set[str] = set()
@@ -202,7 +207,7 @@ def _among_orders(
     """
     signers = [f"orders of {party}" for party in (step.party, *step.cosigners)]
     joined: tuple[str, ...] = ()
-    if step.lane and step.verb:
+    if step.lane and step.verb:  # a step of a move; its ``lane`` names the customer who moves
         parties = (step.lane.customer, step.verb.spec.to)
         joined = (ALL_MOVES, *(f"moves of {name}" for name in (*parties, *step.lane.accounts)))
         relevant = [ALL_ORDERS]
@@ -237,8 +242,8 @@ def _among_orders(
 
 
 def _follows_seats(step: Submission) -> bool:
-    """Whether a step waits for earlier ``admit`` and ``expel`` verbs. A script's transaction may
-    depend on the seats in any way, and a revocation takes one away."""
+    """Whether a step waits for earlier ``admit`` and ``expel`` verbs. A scripted transaction does,
+    as it may depend on the validator set. So does a licence's revocation, which ends a seat."""
     if step.is_scripted or step.ordering == "round":
         return True
     if step.verb:
@@ -275,20 +280,20 @@ class _Placer:
 
     def instant(self, steps: list[Submission]) -> list[Place | None]:
         """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""
-        read, is_own_round = [], False
+        decoded, is_own_round = [], False
         for step in steps:
             body = None if step.ordering == "none" else body_of(step)
             subjects = subjects_of(step.party, body) if body else None
             if body and step.lane:
                 subjects = Subjects(step.lane.accounts)
-            read.append((step, body, subjects))
+            decoded.append((step, body, subjects))
             is_operators = subjects is None and step.ordering != "none" and step.type != "DAY_OPEN"
             is_own_round |= is_operators or step.ordering == "round" or step.ordering in PHASES
         # An instant that is a round of its own is closed off from the steps before and after it.
         self._is_round_open &= not is_own_round
         placed = [
             None if step.ordering == "none" else self._place(step, body, subjects)
-            for step, body, subjects in read
+            for step, body, subjects in decoded
         ]
         self._is_round_open &= not is_own_round
         return placed
@@ -305,8 +310,7 @@ class _Placer:
         overlaps = step.ordering == "overlapping"
         is_transfer = tx.deal_kind(body) == "transfer"
         if is_transfer:
-            # Transfers between accounts that no other business has used needn't wait for recent
-            # steps.
+            # A transfer need not wait for recent steps if its accounts have seen only transfers.
             overlaps |= self._in_business.isdisjoint(subjects.accounts)
         elif step.ordering not in PHASES:
             self._in_business.update(subjects.accounts)

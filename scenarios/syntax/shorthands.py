@@ -1,7 +1,7 @@
 """Expands the shorthands in a scenario's parsed TOML, before it is validated.
 
 They are ``validators = 7``, a list of ``cities`` for the validators, a single duration as the
-latency of all links, and the default genesis for a scenario that sends only plain requests.
+latency of all links, and an omitted genesis in a scenario that needs no assets.
 """
 
 from __future__ import annotations
@@ -19,17 +19,20 @@ from scenarios.syntax.raw import array_at, table_at, tables
 
 
 class _Default(StrEnum):
+    """An enum, so that the default city keeps its identity when it is pickled."""
+
     CITY = "islamabad"
 
     __repr__ = str.__repr__
 
 
 DEFAULT_NODE_CITY: Final[str] = _Default.CITY
-"""The city of a node that states none. It equals "islamabad", but ``is`` tells it from a stated
-city, also in another process."""
+"""The city of a node that states none. It equals "islamabad", but ``city is DEFAULT_NODE_CITY`` is
+false where a file states that city itself."""
 MAX_VALIDATORS: Final = 1000
 NAMED_BY_PARTY: Final = "named by its party"
-"""The key that marks a validator that was given as a party's id, until all parties are known."""
+"""A temporary key in the table of a validator that the file gave as just a party's id. The loader
+removes it once it has read all parties."""
 
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
@@ -49,13 +52,14 @@ def expand_latency(document: dict[str, Any]) -> None:
     """Expand a duration in ``network.latency`` into a constant latency on all links."""
     network = table_at(document, "network")
     text = network.get("latency")
-    # The names of matrices have no digits, but those of files may, such as "2024.csv".
+    # "20ms" is a duration. A built-in latency matrix has no digit in its name, but a file may.
     if isinstance(text, str) and re.search(r"\d", text) and not is_file(text):
         network["latency"] = {"kind": "constant", "value": text}
 
 
 def default_to_clients(document: dict[str, Any]) -> None:
-    """Include the genesis ``clients`` if none is named and all workloads are plain requests."""
+    """Default to the built-in genesis "clients" if all workloads are of the kind ``requests``,
+    which needs senders but no assets."""
     kinds = [workload.get("kind") for workload in tables(document, "workload")]
     is_plain = kinds and all(kind == "requests" for kind in kinds)
     if is_plain and isinstance(genesis := document.setdefault("genesis", {}), dict):
@@ -74,12 +78,12 @@ def city_key(name: str) -> str:
 
 
 def spell_cities(document: dict[str, Any]) -> list[str]:
-    """Respell the cities of a custom latency matrix as nodes and parties spell them. Return the
-    cities of the nodes."""
-    placed = (("validators",), ("observers",), ("genesis", "parties"))
+    """Respell the cities of a custom latency matrix to match those of the nodes and parties, such
+    as "Abu Dhabi" to "abu-dhabi". Return the cities that validators and observers state."""
+    paths = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
-    cities += [table.get("city") for path in placed for table in tables(document, *path)]
-    standbys = [table_at(table, "standby") for path in placed for table in tables(document, *path)]
+    cities += [table.get("city") for path in paths for table in tables(document, *path)]
+    standbys = [table_at(table, "standby") for path in paths for table in tables(document, *path)]
     cities[:0] = [standby.get("city") for standby in standbys]  # first, as later spellings win
     cities += array_at(document, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
@@ -87,7 +91,7 @@ def spell_cities(document: dict[str, Any]) -> list[str]:
         for end in ("from", "to"):
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
-    nodes = [node.get("city") for path in placed[:2] for node in tables(document, *path)]
+    nodes = [node.get("city") for path in paths[:2] for node in tables(document, *path)]
     return [city for city in nodes if isinstance(city, str)]
 
 

@@ -9,18 +9,19 @@ the *dispatcher* hands each part to its sender's client.
 Consensus may order concurrent requests in any way, so Bob could spend Alice's payment before it
 arrives. The dispatcher therefore holds a verb back by these rules:
 
-- A verb without ``at``, or with ``wait = true``, is *strict*. It keeps its order with every verb
-  that shares a party, even while a fault keeps that party from sending. Issues of one commodity
-  always keep their order.
+- A verb without a time (``at``), or with ``wait = true``, is *strict*. It stays in order with every
+  verb that shares a party with it, even while a fault keeps that party from sending.
+- Issues of one commodity always stay in order.
 - Two verbs with ``at`` follow the order of their planned times, but don't wait for a party that
   can't send.
 - A verb with ``wait = false`` waits for no other verb. All others are called *ordered*.
 
-For these rules, a ``restrict``, ``halt``, ``resume`` or ``attest`` shares a party with every verb
-that moves its series (a bond, a bill or a commodity token).
+For these rules, a verb that acts on a whole series (``restrict``, ``halt``, ``resume``, ``attest``)
+counts as sharing a party with every verb that moves it. A *series* is a bond, a bill or a commodity
+token, and the verb ``issue`` creates new units of one.
 
-Under each rule, a verb also waits for the onboarding and licensing of its parties, and changes of
-one licence or of the validator set keep their order (``chainsim.simulation.dispatch.verb_order``).
+Under each rule, a verb also waits for the onboarding and licensing of its parties. Changes of one
+licence or of the validator set stay in order too (``chainsim.simulation.dispatch.verb_order``).
 """
 
 from __future__ import annotations
@@ -83,7 +84,7 @@ class Planner:
         """The time to which an issue was postponed until the first business day. Later ordered
         verbs begin no earlier."""
         self._taken_us: Final[dict[int, int]] = {}
-        """Each time that an ordered transaction has taken -> a later time that may be free."""
+        """Each microsecond that an ordered transaction occupies -> the next one to try instead."""
         self._delivered_us: Final[dict[tuple[str, str], int]] = {}
         """(account, series) -> when the first issue without an ``at`` delivers that holding."""
         self._referenced: Final[dict[tuple[str, str], Expansion]] = {}
@@ -104,7 +105,7 @@ class Planner:
 
     def _pass_foreseen(self, until_us: int) -> None:
         """Apply the announced governance verbs that begin before ``until_us`` to the predicted
-        state, so that a validator which they admit co-signs later changes of the validator set."""
+        state. For example, a validator that they admit must co-sign later membership changes."""
         while self._foreseen and (at_us := self._foreseen[-1].at or 0) < until_us:
             verb = self._foreseen.pop()
             with suppress(VerbError):  # The verb's own workload reports it.
@@ -118,8 +119,10 @@ class Planner:
             self.governance.note(change)
 
     def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
-        """The transactions of a verb, from its ``at`` or else from ``default_us``.
-        Raises ``VerbError``, and then plans later verbs as if it had not been called."""
+        """Plan a verb's transactions, beginning at its ``at`` or else at ``default_us``.
+
+        Raises ``VerbError`` for an invalid verb, which then has no effect on later ones.
+        """
         kind = VERBS[verb.kind]
         kind.check_fields(verb)
         # From here on, "Bank A" and "bank-a" must count as the same party.
@@ -167,8 +170,8 @@ class Planner:
         untimed = self._parts(verb, planned.id, at_us)
         if verb.reference:
             # The reference goes on the first transaction of the business itself, so that the ledger
-            # refuses a used one before anything is reserved. The ledger keeps references by sender,
-            # so a transaction that the central bank sends for another party names that party.
+            # refuses a used one before anything is reserved. The ledger keeps references by sender.
+            # If another party sends for the owner, the reference is prefixed with the owner's id.
             index = next(n for n, part in enumerate(untimed) if not _is_preparation(part.body))
             is_own = untimed[index].sender == planned.owner
             untimed[index] = replace(untimed[index], reference=verb.reference if is_own else key)
@@ -176,7 +179,7 @@ class Planner:
         # verb up, and whether it has succeeded.
         planned = replace(
             planned,
-            # Without a time, only the order of the list says when the verb is meant.
+            # A verb without a time is strict, since only its position says when it should happen.
             wait=True if verb.at is None and verb.wait is None else verb.wait,
             length=len(untimed),
             binding=_binding(untimed),
@@ -190,7 +193,8 @@ class Planner:
         # Who gets a bond's next coupon depends on the day of the sale, and so does its price. A
         # fault may delay the trade, so the proposal may have to state the day that was priced.
         if isinstance(proposal := timed[0].body, tx.DvpPropose):
-            # A stated price holds for the day to which the plan has postponed the sale, if it has.
+            # A price that the user stated (``for``) applies on the day for which the sale is
+            # finally planned. A computed price is that of the day that was asked for.
             priced_us = at_us if verb.for_ is None else timed[0].at_us
             surroundings, is_ordered = self._planning.surroundings, planned.wait is not False
             proposal, day = with_price_day(surroundings, proposal, priced_us, is_ordered=is_ordered)
@@ -380,11 +384,11 @@ def _is_preparation(body: tx.Body) -> bool:
 
 
 def _binding(expanded: list[Part]) -> int:
-    """The number of a verb's transactions that must succeed before its deadline no longer ends it.
+    """The number of successful transactions after which a verb is binding.
 
-    An issue of debt is binding with the buyer's order. A trade counts all its transactions, since
-    the ledger ends it at its deadline. Any other verb counts all but the last, which can't be
-    recalled once it is sent.
+    Until then, the dispatcher gives the verb up when its deadline passes. An issue of debt is
+    binding with the buyer's order. A trade is so only when it has settled, since the ledger itself
+    expires it. Any other verb is binding before its last transaction, which can't be recalled.
     """
     for count, part in enumerate(expanded, 1):
         if isinstance(part.body, tx.Bid | tx.Subscribe | tx.DvpSettle):

@@ -1,9 +1,11 @@
 """Puts a verified proof into words: one sentence on what is proven, then details and caveats.
 
-A proof shows a transaction or some holdings as of a block whose results the validators signed. Text
-that a sender chose is never part of that sentence; ``details`` quotes it separately. A
-transaction's *deal* is the queued payment, the trade (``Instruction``) or the bid that it belongs
-to.
+A proof shows a transaction or some holdings as of a block whose results the validators signed.
+
+A sender can put any text into fields such as a reference, and the proof doesn't make that text
+true. So the main ``sentence`` leaves it out, and ``details`` quotes it as unverified. A
+transaction's ``proven_line`` and ``proven_reason`` are its description and its reason for refusal
+without such text. Its *deal* is the queued payment, trade (``Instruction``) or bid it belongs to.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ ASSUMPTION: Final = (
     "present or past, cheated or leaked their keys."
 )
 MAX_AMOUNTS: Final = 12
-"""The number of holdings or postings that are printed."""
+"""The maximum number of holdings or balance changes that are printed."""
 
 _STATUS: Final = {
     "QUEUED": "was still queued",
@@ -49,6 +51,7 @@ _STATUS: Final = {
 }
 """A phrase for each status that a deal can have on the ledger."""
 _ORDERS: Final = types_of("bid", "order")
+"""The transaction types that only place a bid or an order, which may never be filled."""
 
 
 def sentence(signed: SignedFact) -> str:
@@ -57,14 +60,14 @@ def sentence(signed: SignedFact) -> str:
     if fact.transaction is not None:
         what = _transaction(fact.transaction, fact)
     else:
-        what = _cut([_holding(holding, fact.units) for holding in fact.holdings])
+        what = _list_capped([_holding(holding, fact.units) for holding in fact.holdings])
     day = f" (business day {fact.business_day})" if fact.business_day else ""
     share = f"{len(signed.signers)} of {plural(len(signed.validators), 'validator')}"
     if signed.epoch:
         share += f", after {plural(signed.epoch, 'change')} of the validator set"
     return _visible(
         f"As of block {signed.height:,} of chain {signed.chain[:8]}{day}, {what}, as signed by "
-        f"{listed([named(id_) for id_ in signed.signers])} ({share}).{_extent(fact)}"
+        f"{listed([named(id_) for id_ in signed.signers])} ({share}).{_completeness(fact)}"
     )
 
 
@@ -73,7 +76,7 @@ def _visible(text: str) -> str:
     return one_line(text.replace("\n", "\\n"))
 
 
-def _extent(fact: Fact) -> str:
+def _completeness(fact: Fact) -> str:
     """A sentence on whether the proven holdings are all that exist; "" for a transaction."""
     if fact.supply is not None:
         supply = fact.units.text(fact.supply, fact.holdings[0].asset)
@@ -82,7 +85,8 @@ def _extent(fact: Fact) -> str:
 
 
 def details(signed: SignedFact) -> Iterator[str]:
-    """Yields what a transaction moved or that it may not have settled, and quotes its sender."""
+    """Yields the lines that follow the main sentence: the amounts that a transaction moved, a
+    warning that an order may not have been filled, and the sender's unverified texts."""
     fact, transaction = signed.fact, signed.fact.transaction
     if transaction is None:
         return
@@ -94,7 +98,7 @@ def details(signed: SignedFact) -> Iterator[str]:
             verb = "received" if change.minor > 0 else "gave"
             amount = fact.units.text(abs(change.minor), change.asset)
             moves.append(f"{_account(change.account, fact)} {verb} {amount}")
-        yield _visible(f"By its receipt, {_cut(moves)}.")
+        yield _visible(f"By its receipt, {_list_capped(moves)}.")
     if transaction.id and transaction.proven_line is None:
         yield f"Not verified: the sender's request reads {quoted(transaction.line)}."
     if transaction.reason != transaction.proven_reason:
@@ -103,11 +107,12 @@ def details(signed: SignedFact) -> Iterator[str]:
         yield f"Not verified: its sender wrote the {field} {quoted(text)}."
 
 
-def _cut(items: list[str]) -> str:
+def _list_capped(items: list[str]) -> str:
     return listed(capped(items, MAX_AMOUNTS, "--json lists {:,} more"))
 
 
 def _holding(holding: Amount, units: Units) -> str:
+    """Describes a balance, with any parts of it that the owner couldn't use freely."""
     text = f"{holding.account} of {holding.owner} held {units.text(holding.minor, holding.asset)}"
     restricted = [
         f"{units.text(minor, holding.asset)} {partition}"
@@ -123,6 +128,7 @@ def _holding(holding: Amount, units: Units) -> str:
 
 
 def _transaction(transaction: ProvenTransaction, fact: Fact) -> str:
+    """Describes a transaction's outcome: refused, executed, or the status of its deal."""
     name, deal = transaction.id or "an automatic action", transaction.deal
     if transaction.code in UNAUTHENTICATED:
         name = "a request"

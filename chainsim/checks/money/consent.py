@@ -1,14 +1,19 @@
 """Every debit and reservation has the owner's consent, a lawful order or the instrument's terms.
 
-The owner signs a transfer or withdrawal, both owners sign a trade, and the owner or its custodian
-signs a bid. Only the counterparty accepts a trade, and only its two parties settle or cancel it.
-Each receipt has exactly the postings (balance changes) that follow from what was signed, also for
-mints and burns; a refusal has none. Other checks judge the amounts of trades, auctions, coupons,
-orders and securities. For these transactions, this check only reports a debit from a balance that
-the deal doesn't involve. It also judges the amounts of intraday credit and its pledges.
+The audit replays each transaction on its own ``books``, and compares the ledger's receipt with
+them. The receipt must have exactly the *postings* (balance changes) that follow from what was
+signed; a refusal must have none. Consent means:
 
-Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
-ledger should have refused it), and notes the expected postings in ``step``.
+- The owner signs a transfer or withdrawal, and the owner or its custodian signs a bid.
+- Both owners sign a trade. Only the counterparty accepts it, and only the two settle or cancel it.
+
+The amounts of trades, auctions, coupons and orders are left to other checks. For those, this check
+only reports a debit from an account that has no part in the deal. It does judge the amounts of
+intraday credit and its pledges.
+
+This module audits transfers, mints, burns and the right to mint; the other types have modules of
+their own. Each function in ``RULES`` yields *objections*, reasons why the ledger should have
+refused the transaction, and notes the expected postings in ``step``.
 """
 
 from __future__ import annotations
@@ -36,9 +41,11 @@ class Consent(MoneyProperty):
     phrase = "money or securities moved in a way that their owner had not agreed to"
 
     def empty(self) -> str:
+        """The reason why there was nothing to check; "" if there was something."""
         return "" if self.books.counts["moved"] else "no money or security moved"
 
     def held(self) -> str:
+        """The summary that is shown if the check passed."""
         return f"{self.books.counts['moved']:,} movements follow from signatures, orders or terms"
 
 

@@ -1,12 +1,13 @@
-"""The audit's rules for the limits on who holds a series (a bond or token), under ``eligibility``.
+"""Audits the limits on who may hold a series (a bond or token), for the check ``eligibility``.
+
+The audit replays each transaction on its own ``Books``, independently of the ledger. The functions
+here yield *objections*, reasons why the ledger should have refused a transaction.
 
 A series may limit the share held abroad, the share of one investor and the number of investors, and
-may set a holding period. The functions here yield *objections*, reasons why the ledger should have
-refused a transaction. Their figures come from the audit's own count of owners, the ``Census``.
+may set a holding period. The current figures are in its ``Census``, which is None without limits.
 
-They judge movements, not states. A series may be above a limit after a tightening, a seizure or a
-fall of its supply. A movement is forbidden only if it makes a figure worse, and leaves that figure
-beyond its limit.
+A series can lawfully be above a limit, for example after the limit was lowered or the supply fell.
+So a movement is forbidden only if it raises a figure, and leaves that figure above its limit.
 """
 
 from __future__ import annotations
@@ -56,13 +57,13 @@ def may_part_with(books: Books, security: Security, seller: str, amount: int) ->
 
 
 class Issue:
-    """Judges the allotments of one issue in turn; each delivered one counts against the next."""
+    """Judges the allotments of one issue in turn, each on top of those delivered before it."""
 
-    def __init__(self, books: Books, security: Security, whole: int) -> None:
-        """``whole`` is the amount that counts as 100 % for the limits on shares."""
+    def __init__(self, books: Books, security: Security, base: int) -> None:
+        """``base`` is the amount that counts as 100 % for the limits on shares."""
         self._books: Final = books
         self._series: Final = security.terms
-        self._whole: Final = whole
+        self._base: Final = base
         self._census: Final = security.census.trial() if security.census else None
 
     def objections(self, account: str, amount: int) -> Objections:
@@ -71,7 +72,7 @@ class Issue:
             return
         buyer, after = self._books.owner_of(account), self._census.trial()
         after.add(buyer, amount)
-        yield from _worsened(self._books, self._series, self._census, after, buyer.id, self._whole)
+        yield from _worsened(self._books, self._series, self._census, after, buyer.id, self._base)
 
     def deliver(self, account: str, amount: int) -> None:
         """Count an allotment as delivered, so that it uses up room under the limits."""
@@ -80,20 +81,21 @@ class Issue:
 
 
 def _worsened(
-    books: Books, series: Series, before: Census, after: Census, buyer: str, whole: int
+    books: Books, series: Series, before: Census, after: Census, buyer: str, base: int
 ) -> Objections:
-    """Yield an objection for each figure that grows from ``before`` to beyond its limit."""
+    """Yield an objection for each figure that grows from ``before`` to ``after``, and ends above
+    its limit. ``base`` is the amount that counts as 100 %."""
     rules = series.rules
 
     def exceeds(amount: int, limit_e4: int | UnsetType) -> bool:
         if limit_e4 is UNSET:
             return False
-        # A limit of 100 % (PAR_E4) always passes. An offer fixes its ``whole`` early, so other
-        # sales can push a holding above it.
-        return limit_e4 < terms.PAR_E4 and amount > whole * Fraction(limit_e4, terms.PAR_E4)
+        # A limit of 100 % (PAR_E4) always passes. A holding can exceed ``base``, because an offer
+        # fixes that amount early, and other sales may raise the supply afterwards.
+        return limit_e4 < terms.PAR_E4 and amount > base * Fraction(limit_e4, terms.PAR_E4)
 
     def part(amount: int) -> str:
-        return f"{books.shown(amount, series.id)} (100 % is {books.shown(whole, series.id)})"
+        return f"{books.shown(amount, series.id)} (100 % is {books.shown(base, series.id)})"
 
     if after.abroad > before.abroad and exceeds(after.abroad, rules.max_abroad_e4):
         yield Objection(ELIGIBILITY, "leaves {} abroad, above max_abroad", part(after.abroad))
@@ -114,6 +116,7 @@ def has_home(books: Books, series: Series) -> Objections:
 
 
 def _restrict(step: AuditStep, body: SeriesRestrict) -> Objections:
+    """Audit SERIES_RESTRICT, which changes a series' limits, and apply it if it succeeded."""
     books = step.books
     security = books.security(body.series)
     if security.redeemed:
@@ -133,7 +136,7 @@ def _restrict(step: AuditStep, body: SeriesRestrict) -> Objections:
     if step.succeeded:
         security.terms = series
         books.take_census(security)
-        if not rules.hold_days:  # Lifting it ends all periods, and a later limit revives nothing.
+        if not rules.hold_days:  # lifting the holding period frees all holders for good
             security.holding_periods.clear()
 
 

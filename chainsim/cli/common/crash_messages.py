@@ -37,7 +37,7 @@ def internal_error(error: Exception) -> str:
     from chainsim.results.storage.run_folder import TIMELINE
     from scenarios.support import shell
 
-    if type(error) is BrokenExecutor:  # this is no bug, and its text has the remedy
+    if type(error) is BrokenExecutor:  # worker processes failed; that is no bug
         return f"Error: {error}"
     folder: Path | None = getattr(error, "folder", None)  # set by RunFailed
     if folder is not None and isinstance(error.__cause__, Exception):
@@ -48,8 +48,8 @@ def internal_error(error: Exception) -> str:
     if (folder / TIMELINE).exists():
         command = f"{output.invocation()} replay {shell.quote(folder.as_posix())} --timeline"
         where += f"\nThe events before it: {command}"
-    ours = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
-    return f"{own_protocol.error_message(error) or ours}\n{where}"
+    chainsim_bug = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
+    return f"{own_protocol.error_message(error) or chainsim_bug}\n{where}"
 
 
 def keep_traceback(folder: Path, trace: str) -> str:

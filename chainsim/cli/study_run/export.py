@@ -110,8 +110,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
             return ExitCode.EXPECTATION
     path = target or folder / "export" / run_folder.GENESIS
     with output.writing(path):
-        # A genesis.json marks a run's folder as that of a deployed network, and a node boots from
-        # its own. So none may be written into such a folder.
+        # Other commands give a file of this name a meaning: in a run's folder it marks a deployed
+        # network, and a validator boots from it. So never write it into such a folder.
         has_chain = is_validator(path.parent) or (path.parent / run_folder.CHAIN).exists()
         if has_chain and path.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
@@ -130,7 +130,7 @@ class _Source(NamedTuple):
 
     folder: Path
     database: Path | None
-    """None for a run of the protocol alone, for which release 0.9.0 stored no database."""
+    """None for a run that tested only the consensus protocol, and so has no ledger."""
     genesis: Callable[[], Genesis]
     gap: str = ""
     """A description of the blocks that the exported chain lacks."""
@@ -138,6 +138,7 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
+    """Opens a recorded run for export. The user's own protocol code is not imported for that."""
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.declaring.lookup import without_users_code
@@ -201,6 +202,7 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
 
 
 def _write(format_: str, origin: _Source, target: Path | None, settings: Path | None) -> list[Path]:
+    """Writes the export in one of the ``FORMATS``, and returns the paths of the files."""
     from chainsim.chain.entries import read_chain
     from chainsim.chain.export import beancount, goaml, tables, workbook
 

@@ -38,7 +38,8 @@ SHORT_DAYS: Final = "calendar.day=1m"
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
-    """Adapts a scenario for real processes and reports the skipped faults. Raises ``Refused``."""
+    """Returns the scenario without what only a simulation can do, and tells the user what was left
+    out. Raises ``Refused`` if that includes faults, unless ``skip_faults`` is set."""
     require_real_nodes()
     real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
@@ -56,7 +57,8 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
         note += " Half of that is a second run without faults, for expect.beside."
     if length_us <= LONG_US:
         return note
-    # Only times that are written as dates shrink with the day, so test that the advice works.
+    # Shorter days move only the times that are written as dates. So load the scenario with each
+    # piece of advice, and give the first that really shortens the run.
     scaled = f"duration={ceil(60 * scenario.duration / scenario.calendar.day)}s"
     for settings in ([SHORT_DAYS], [SHORT_DAYS, scaled]):
         with suppress(Refused):
@@ -73,7 +75,8 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
 
 
 def _unscaled_fault(shorter: Scenario) -> str:
-    """Warns of a fault that would last for days, because its length doesn't shrink with them."""
+    """Warns if a fault would span whole days of the scenario once these are shortened, since its
+    length stays the same. Returns "" otherwise."""
     longest_us = max((fault.for_ or 0 for fault in shorter.faults), default=0)
     days = longest_us // shorter.calendar.day
     if not days:

@@ -1,7 +1,8 @@
 """``chainsim stress``: finds the outages that hold up most money, and writes a page on them.
 
-This module parses the options and prints the results; ``chainsim.api.stress`` does the work. Unless
-the test is ``full``, outages are first estimated without consensus, and the worst then run in full.
+This module parses the options and prints the results; ``chainsim.api.stress`` does the work. Money
+is *held up* while payments or trades wait because of an outage. By default, each outage is first
+*screened* (estimated without simulating consensus), and only the worst are then simulated in full.
 """
 
 from __future__ import annotations
@@ -163,9 +164,9 @@ def command(
         if job.runs.rows:
             with _resumable(job):
                 analysis = job.save()
-            rows, further = rank_cells(analysis.ranking, job.command)
+            rows, extra_columns = rank_cells(analysis.ranking, job.command)
             if as_csv:
-                output.write(variation_export.as_csv(rows, None, further))
+                output.write(variation_export.as_csv(rows, None, extra_columns))
             elif as_json:
                 head = {
                     "ranked_by": analysis.ranking.figure,
@@ -174,7 +175,7 @@ def command(
                     "gaps": job.gaps,
                     "findings": analysis.findings,
                 }
-                output.write_json(head | variation_export.as_json(rows, None, further))
+                output.write_json(head | variation_export.as_json(rows, None, extra_columns))
             else:
                 show_findings(output.console(), analysis, job.command, job.gaps)
             say = output.note if as_csv or as_json else output.line
@@ -193,7 +194,7 @@ def _targets(text: str) -> tuple[str, ...]:
 
 @contextmanager
 def _resumable(job: StressJob) -> Iterator[None]:
-    """Say how to go on if the disk fills up. Without ``--resume``, the finished runs are lost."""
+    """If the disk fills up, tell the user to go on with ``--resume``, which keeps finished runs."""
     from chainsim.api.stress import RESUME
 
     try:

@@ -2,7 +2,8 @@
 
 The lines are made from *receipts*, the ledger's results of transactions; a ``Business`` is a
 receipt with its transaction. Most lines have several *wordings*, of which the first that fits the
-width is shown. ``Subjects`` knows the assets and accounts that a line mentions.
+width is shown. ``Subjects`` knows the assets and accounts that a line mentions, and a ``Scene``
+holds the state of the run for one frame.
 """
 
 from __future__ import annotations
@@ -57,7 +58,7 @@ class Line(NamedTuple):
 
 
 def deals(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the latest lines, the newest first. Only those that fit are worded."""
+    """Draws the latest lines, newest first. Lines beyond the panel's height are not even built."""
     title = " trades before the fork " if scene.fork else " trades "
     rows = [rule(row(span(title, "title")), (), width)]
     for business in reversed(scene.model.receipts):
@@ -73,10 +74,10 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
-    """The lines for one receipt; an auction has many, and most of the ledger's actions none."""
+    """The lines for one receipt: many for an auction's settlement, and none for most others."""
     subjects, receipt = scene.model.subjects, business.receipt
     if scene.fork and receipt.height >= scene.fork.height:
-        return  # the blocks that were executed first may be of several branches
+        return  # after a fork, the recorded receipts may come from different branches
     data = dict(receipt.data)
     if receipt.code != OK:
         yield refusal_of(business, scene.info, subjects)
@@ -111,7 +112,7 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
 def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
     """The coloured wordings of a trade or an allotment, the longest first; none for other deals.
 
-    They are more compact than ``deal_line``, which 80 cells would cut off before the price.
+    They are more compact than ``deal_line``, whose price an 80-column terminal would cut off.
     """
     subjects = scene.model.subjects
     price = price_of(deal, subjects.units)
@@ -123,7 +124,7 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
     if deal.currency != series.currency:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)
-    # Only a long quantity loses its fraction, to keep the narrow columns in line.
+    # The narrow layout has 14 columns for the quantity, so a longer one loses its decimals.
     in_whole_units = whole_amount(deal.quantity or 0, deal.asset, subjects.units)
     brief = quantity if len(quantity) <= 14 else in_whole_units
     buyer, seller = scene.info.party(buyer), scene.info.party(seller)
@@ -137,19 +138,20 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
 
 
 def _at_holder_limit(detail: str, subjects: Subjects) -> str:
-    """A refusal at a limit on holders, short enough for 80 columns; empty for any other."""
+    """A short wording of a refusal that a limit on holders caused; "" for any other refusal."""
     refusal = decode_refusal(detail)
     if not isinstance(refusal, details.Detail) or refusal.template not in _HOLDER_LIMITS:
         return ""
     fields = refusal.fields
     limit = _HOLDER_LIMITS[refusal.template].format_map(asdict(fields))
-    # `fields.amount` is the most that the limit allows. A rounded figure might exceed that.
+    # ``fields.amount`` is the most that the limit allows. Show it exactly, as rounding might exceed
+    # it.
     unit = subjects.units.series.get(fields.asset, "")
     return f"{fields.asset}: {limit}; {subjects.units.text(fields.amount, unit)} fits"
 
 
 def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
-    """The line for a refused transaction. The reason matters more than the request."""
+    """The line for a refused transaction. Its shorter wordings drop the request, not the reason."""
     receipt, body = business.receipt, tx.decode_body(business.operation)
     sender = info.party(receipt.client)
     request = transaction_line(receipt.client, body, subjects, is_accepted=False, name=sender)

@@ -1,7 +1,8 @@
 """The dashboard's money panel: settlements, each asset's supply, trades, coupons and licences.
 
-It also shows whether the balances add up to the issued supply, and how much of the *cap* on issuing
-tokens is used. A *series* is one bond or commodity token.
+It also shows whether the balances add up to the issued supply, and how much of the legal limit on
+issuing tokens (the *cap*) is used. A *series* is one bond or commodity token. A ``Scene`` holds the
+state of the run for one frame, and a ``Row`` is one line of styled text.
 """
 
 from __future__ import annotations
@@ -30,8 +31,9 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
         balance = books.total.get(asset, 0)
         name, held = f" {cells(asset, name_width)}", f" {ledger.brief(balance, asset)}"
         if balance == issued:
-            fits = len(f"{name} ✓{held}, as issued") <= width
-            rows.append(row(name, span(" ✓", "ok"), held + ", as issued" * fits))
+            if len(f"{name} ✓{held}, as issued") <= width:
+                held += ", as issued"
+            rows.append(row(name, span(" ✓", "ok"), held))
         else:
             words = f"{held} held, {ledger.brief(issued, asset)} issued"
             rows.append(row(name, span(" ✗ UNEQUAL", "alarm"), words))
@@ -51,7 +53,8 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
-    """The largest balances with their changes, which rounding would otherwise hide."""
+    """The ``count`` largest balances. Each shows its change since the start, because a small change
+    would not be visible in the rounded balance."""
     books, ledger = scene.model.money, scene.ledger
     series = {status.id for status in ledger.series}
     ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
@@ -67,7 +70,7 @@ def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
 
 
 def _totals(market: Market) -> Iterator[Row]:
-    """A row for each asset and state that has settlements, with their count and value."""
+    """A row with the count and value of the settlements of each asset and outcome."""
     for line in market.money.totals:
         for words in market_wording.totals(market, line.asset, is_exact=True):
             yield row(f" {words}")
@@ -76,11 +79,12 @@ def _totals(market: Market) -> Iterator[Row]:
 def _harmed(scene: Scene, limit: int) -> list[Row]:
     """Two rows each for up to ``limit`` obligations that are overdue, have failed or were late."""
     market, owed = scene.market, scene.reading.money.details
-    # The outcomes to report. `BREACHES` is `FAILURES` and lateness.
+    # ``FAILURES`` are the outcomes in which value didn't settle; ``BREACHES`` adds "late".
     harms = set(BREACHES if market.is_late else FAILURES)
     rows = []
     if scene.mode != "OVER":
-        harms -= {"unpaid", "unsold"}  # these may still settle, so the market lists them
+        # While the run goes on, these may still settle. They are shown as overdue instead.
+        harms -= {"unpaid", "unsold"}
         for item in market.held[:limit]:
             if item.is_overdue:
                 day = item.rows[0].due.date
@@ -97,6 +101,7 @@ def _harmed(scene: Scene, limit: int) -> list[Row]:
 
 
 def _counts(books: Money) -> Iterator[Row]:
+    """Rows that count trades and refusals, and an alarm if a trade settled only one leg."""
     if books.half_settled:
         yield row(span(f" ✗ only one side of {plural(books.half_settled, 'trade')} moved", "alarm"))
     if books.dvp["proposed"]:

@@ -1,7 +1,8 @@
 """Says what a fault does and to whom, for the dashboard's history: ``v1 and v2 down``.
 
 It shortens the phrases of the run's final summary. Each kind of fault has a template, ``PHRASE``,
-in which ``{who}`` stands for the nodes. A ``FaultLine`` is one period in which a fault was active.
+in which ``{who}`` stands for the nodes. A ``FaultLine`` is one period in which a fault was active,
+and its ``deeds`` count what each Byzantine node really did in that period.
 """
 
 from __future__ import annotations
@@ -34,14 +35,17 @@ class _LabelNames(FaultNames):
     """Whether several nodes are counted instead of named: ``3 validators down``."""
 
     def of(self, nodes: Iterable[str]) -> str:
+        """Name the nodes, or count them if ``is_counted`` is set or they are all validators."""
         distinct = list(dict.fromkeys(nodes))
         if distinct[1:] and (self.is_counted or self._members == set(distinct)):
             return plural(len(distinct), "validator" if self.are_validators(distinct) else "node")
         return super().of(distinct)
 
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        """Return the phrase for a fault. A ``template`` replaces that of the fault's kind."""
         sides = sorted(fault.groups, key=len)
-        # Unless there are just a smaller and a larger side, none can be called "the others".
+        # The usual phrase of a partition names its smaller side, as cut off from the rest. With
+        # equal sides, or more than two, all sides are listed instead.
         if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):
             return f"network split: {' | '.join(map(self.of, sides))}"
         if self.is_counted and (hit := sides[0] if sides else fault.nodes)[1:]:
@@ -50,8 +54,8 @@ class _LabelNames(FaultNames):
 
 
 def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brief: bool) -> str:
-    """The phrase for all ``periods`` of a fault; a fault without any is still planned. A ``brief``
-    one counts its nodes."""
+    """Return one phrase for all ``periods`` of the scenario's fault number ``index``. ``periods``
+    is empty if the fault hasn't begun. A ``brief`` phrase counts nodes instead of naming them."""
     info, fault = scene.info, scene.scenario.faults[index]
     names = _LabelNames(info.ids, {"primary": "the leader", **info.parties})
     names.is_counted = brief
@@ -60,7 +64,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
     line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
     if isinstance(fault, Partition):
         line = replace(line, groups=sides_of(fault, info.committee.ids))
-    if isinstance(fault, Pause):  # as in its lane, since "paused" is a state of the playback
+    if isinstance(fault, Pause):  # not "paused", which the dashboard says of its own playback
         return names.fault(line, "{who} frozen")
     # A link fault without `node` applies only from some nodes to others.
     is_directed = isinstance(fault, Link) and not fault.node
@@ -71,15 +75,16 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
         )
     if behaviour := info.faults[index].behaviour:
         deeds = [deed for period in periods for deed in period.deeds or ()]
-        # The deeds of a period that still lasts are not in the trace yet.
+        # A period's deeds are traced only when it ends, so get those of an open one from the run.
         if any(period.until_us is None for period in periods):
             deeds += scene.probe.deeds.get(index, ())
         if not any(deed.counts for deed in deeds):
-            return names.fault(line, "{who} Byzantine") + ", no attack" * bool(periods)
+            suffix = ", no attack" if periods else ""
+            return names.fault(line, "{who} Byzantine") + suffix
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
-    # Put the nodes before a phrase that names none, such as "some connections kept failing". The
-    # phrases of faults on messages name their nodes without "{who}".
+    # If the phrase names no nodes, as in "some connections kept failing", put them in front. The
+    # faults on messages (Mangle, Link, Clog) have no "{who}", but name their nodes by other means.
     if "{who}" not in fault.PHRASE and targets and not isinstance(fault, Mangle | Link | Clog):
         return f"{names.fault(line, '{who}')}: {phrase}"
     return phrase

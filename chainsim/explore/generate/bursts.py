@@ -1,9 +1,10 @@
 """Places the random faults of a long scenario around one burst of its traffic.
 
-A scenario that lasts for days is idle nearly all the time, and the simulator skips idle time. A
-fault at a random moment would hit nothing, and one that lasts could prevent that skipping. So each
-seed picks a burst, draws faults as for a short scenario whose traffic is that burst, and moves them
-there. Most seeds end soon after that burst; see ``early_end``.
+This is part of the random search for failures, in which a *generator* draws the faults of each
+seed. A scenario that lasts for days is idle nearly all the time, and the simulator skips idle time.
+A fault at a random time would hit nothing, and a lasting one could prevent that skipping. So each
+seed picks one *burst* of traffic. The generator draws faults as if the run consisted of that burst,
+and they are then shifted to its real time. Most seeds end soon after it; see ``early_end``.
 
 A *moment* is a time at which something is planned. Lengths are counted in the protocol's time-outs.
 """
@@ -33,8 +34,8 @@ from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
 
 Generator = Callable[[Scenario, FaultModel, int], Scenario]
-"""A pure function from a base, a fault model and a seed to a scenario, which gives the same run
-when it is saved to a file. Raises ``CantDraw``."""
+"""A pure function that adds random faults to a base scenario, given a fault model and a seed.
+Raises ``CantDraw``."""
 
 RADIUS: Final = 4
 """A burst consists of the moments within this many time-outs of the chosen one."""
@@ -42,8 +43,8 @@ AFTERMATH: Final = STEADY + 16
 """The number of time-outs for which a validator stays Byzantine after a burst. That outlasts any
 background traffic that is added (``STEADY``)."""
 HORIZON: Final = 256
-"""A drawn time below this many time-outs counts from the start of the burst. A later one, such as
-the end of all traffic, already counts from the start of the run."""
+"""Drawn times below this many time-outs are relative to the burst, and get shifted. Later ones come
+from the scenario itself, such as the end of all its traffic, and are absolute already."""
 
 
 class Burst(NamedTuple):
@@ -59,7 +60,8 @@ class Burst(NamedTuple):
 
     def fault(self, fault: Fault) -> Fault:
         """Move a timed fault to the burst, and give a permanently Byzantine validator an end."""
-        # A fault stays if an event triggers it, or if its time is its end, as for a late start.
+        # Don't move a fault that an event triggers, or one that lasts from time 0 until its time,
+        # such as a node's late start.
         if fault.when or fault.ENDS_THEN:
             return fault
         at_us = self.moved(fault.at or 0)
@@ -87,9 +89,9 @@ def around_traffic(generate: Generator) -> Generator:
         base, burst = _with_burst(replace(base, seed=seed), model)
         drawn = generate(base, replace(model, faults_before=burst.length_us), seed)
         own_faults, own_workloads = len(base.faults), len(base.workload)
-        if (
-            drawn.workload[:own_workloads] != base.workload
-        ):  # it is a short run with its own traffic
+        # A generator that replaced the workloads has made a short run of its own; leave it as it
+        # is.
+        if drawn.workload[:own_workloads] != base.workload:
             return drawn
         # Take off what the generator added, and put it back at the time of the burst.
         quiet = replace(
@@ -100,21 +102,27 @@ def around_traffic(generate: Generator) -> Generator:
         )
         busier = replace(quiet, workload=(*quiet.workload, *added))
         moved = [burst.fault(fault) for fault in drawn.faults[own_faults:]]
+        # The added traffic is dropped if it would make the scenario invalid.
         return with_faults(quiet if problems(busier) else busier, moved)
 
     return generate_in_burst
 
 
 def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]:
-    """Pick one of a scenario's moments. Return the scenario, usually cut short after that moment,
-    and the period around the moment, with a margin of a quarter time-out."""
+    """Pick one of a scenario's moments at random, and return the scenario with the burst around it.
+
+    The scenario is usually cut short some time after the burst, which has a margin of a quarter
+    time-out at each end.
+    """
     plan, timeout_us = plan_of(scenario), cast_of(scenario).timeout_us
     moments_us = moments_of(scenario, plan, model)
     chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
-    earliest_us = Budget(scenario).earliest_us  # earlier faults are postponed by this time
+    # The run must go on until ``calm_us``, when the drawn faults are over. Faults that would begin
+    # before ``earliest_us`` are postponed by that much.
+    earliest_us = Budget(scenario).earliest_us
     calm_us = chosen_us + HORIZON * timeout_us + (earliest_us if chosen_us < earliest_us else 0)
     short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
-    if short is not scenario:  # its random arrivals have other times
+    if short is not scenario:  # cutting changes the times of random arrivals, so choose again
         moments_us = moments_of(short, plan_of(short), model)
         chosen_us = max(
             (at_us for at_us in moments_us if at_us <= chosen_us), default=moments_us[0]

@@ -1,9 +1,11 @@
 """Draws small pools, caches, buffers and windows for a random search, so that short runs fill them.
 
-The idea is that of BUGGIFY in FoundationDB's simulator. Each value is at least the minimum at which
-``consensus.parameters.Limits`` promises liveness, so every check still applies. The *progress
-bound* is the deadline that the liveness check sets, and a *piece* is one message's part of a state
-transfer.
+Code that handles a full buffer would otherwise hardly ever run. The idea is that of BUGGIFY in
+FoundationDB's simulator. No value goes below the minimum at which ``consensus.parameters.Limits``
+promises liveness, so every check still applies.
+
+The *load* is the traffic that the scenario's clients send. The *progress bound* is the deadline
+that the liveness check sets, and a *piece* is one message's part of a state transfer.
 """
 
 from __future__ import annotations
@@ -36,14 +38,16 @@ DRAWN_CLIENTS: Final = 2
 """The number of clients that drawn faults may add: a malicious one, and the one that submits
 changes of the validator set."""
 MAX_LOAD_TIMEOUTS: Final = 32
-"""The longest load, in time-outs, that ends within the progress bound of a lagging node."""
+"""The longest load, in view time-outs, for which limits are shrunk. Under small limits, a lagging
+node may catch up only after the load has ended, and must still meet its progress bound."""
 PIECE_BYTES_PER_ENTRY: Final = 16
-"""A piece size, per account, party and script step, that splits a state into about 20 pieces."""
+"""Bytes of a piece for each account, party and scripted transaction in the scenario. At this size,
+the ledger's state splits into about 20 pieces."""
 
 
 def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
-    """In some seeds, make each limit small with probability one half. No limit grows, and those
-    that the scenario's ``[consensus.limits]`` sets stay."""
+    """Return the scenario with small limits, or unchanged, as its seed decides. In the first case,
+    each limit is shrunk with probability one half, unless ``[consensus.limits]`` sets it."""
     stream = Stream(scenario.seed, "explore/limits")
     chance = CHANCE if model.small_limits is None else model.small_limits
     if declared(scenario).opaque or not stream.chance(chance):
@@ -75,8 +79,8 @@ def may_shrink_windows(scenario: Scenario) -> bool:
 
 
 def has_room(scenario: Scenario, model: FaultModel) -> bool:
-    """Whether a sweep may add load or time to a scenario: its fault model allows further traffic,
-    which needs assets, and its own load is short."""
+    """Whether the search may add traffic to a scenario, or lengthen it. The fault model must allow
+    extra payments, the ledger must have assets to pay with, and the load must be short."""
     return model.steady_traffic > 0 and has_assets(scenario) and may_shrink_windows(scenario)
 
 
@@ -125,8 +129,11 @@ def minimums(scenario: Scenario) -> dict[str, int]:
 
 
 def _transfer_minimums(scenario: Scenario, entries: int) -> dict[str, int]:
-    """The smallest state-transfer limits that keep a transfer within the progress bound. Returns
-    the defaults if the state's size is unknown, or if it may change faster than it is fetched."""
+    """The smallest state-transfer limits that keep a transfer within the progress bound.
+
+    ``entries`` is the number of accounts and clients. The defaults are returned if a workload makes
+    the state's size unpredictable, or if the state may change faster than it can be fetched.
+    """
     for workload in scenario.workload:
         if isinstance(workload, Script):
             entries += len(workload.steps)

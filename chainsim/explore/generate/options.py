@@ -1,9 +1,11 @@
 """Draws protocol options for a random search: variants of QBFT's rules, caps on time-outs, and real
 signatures. A correct protocol is safe and live under each of them.
 
-Some options matter only in a situation that other faults seldom create. Each of those comes with a
-fault that creates it, if the fault model and the limit on faulty validators allow that fault.
-``Draw`` holds the random stream, and ``draw.cast`` the validators and the length of a time-out.
+Some options matter only in a rare situation. Each function that sets such an option also returns a
+fault that creates the situation. The fault is added only if the search's ``FaultModel`` allows its
+kind, and if no more validators become faulty than the protocol tolerates.
+
+``Draw`` holds the random stream, and ``draw.cast`` has the validators and the length of a time-out.
 """
 
 from __future__ import annotations
@@ -36,16 +38,16 @@ CHANCE: Final = 300_000
 OPTION_CHANCE: Final = PPM // 3
 """Probability (ppm) that such a seed changes an option."""
 MAX_GOSSIPING: Final = 5
-"""The largest validator set that may relay messages; relaying multiplies a run's cost by the
-size."""
+"""Gossip is drawn only up to this many validators, since it multiplies a run's cost by their
+number."""
 MAX_EMPTY_TIMEOUTS: Final = 2_000
-"""The longest run, in time-outs, that may get empty blocks, which prevent skipping idle time."""
+"""Empty blocks are drawn only for runs up to this many time-outs long, as they slow idle time."""
 REAL_SIGNATURES_CHANCE: Final = 20_000
 """Probability (ppm) that a seed signs with Ed25519, which takes much longer than a keyed hash."""
 
 
 def why_rules_stay(scenario: Scenario) -> str | None:
-    """The reason why no seed changes the scenario's ``[consensus.qbft]``; None if seeds may."""
+    """The reason why the search must leave a scenario's QBFT options alone; None if it need not."""
     if scenario.consensus.qbft:
         return "the scenario sets consensus.qbft"
     if scenario.expect.within:
@@ -72,7 +74,7 @@ def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def _with_switches(scenario: Scenario, stream: Stream) -> Scenario:
-    """Draw the options that ordinary load, losses and time-outs exercise."""
+    """Draw the options that need no special fault, because ordinary runs exercise them."""
     # Each flag says whether one option departs from its default.
     late, forgets, strict, fixed, unpaced, gossip, once, empty = (
         stream.chance(OPTION_CHANCE) for _ in range(8)
@@ -93,8 +95,8 @@ def _with_switches(scenario: Scenario, stream: Stream) -> Scenario:
 
 
 def _may_forget_votes(scenario: Scenario) -> bool:
-    """Whether restarts may lose votes: the restarted validators then count as Byzantine, and all of
-    them must fit within f."""
+    """Whether ``remember_round`` may be turned off. A validator that restarts then forgets its
+    votes, and counts as Byzantine. With those, the scenario must still have at most f."""
     if any(isinstance(fault, RotateKey) for fault in scenario.faults):
         return False
     return Usage(_with_options(scenario, remember_round=False)).safety_margin >= 0
@@ -116,7 +118,7 @@ def _restart_without_votes(draw: Draw, scenario: Scenario) -> list[Fault]:
 
 
 def _no_late_commits(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Turn ``late_commits`` off, and hold COMMITs until their round has been left."""
+    """Turn ``late_commits`` off, and delay COMMITs until their receivers have left the round."""
     commit = draw.cast.protocol.agreement[-1]
     return _with_options(scenario, late_commits=False), requests_across_hold(draw, commit)
 
@@ -133,9 +135,11 @@ def _round_cap(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
 
 
 def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_build_percent``, the share of the block interval for building a block, to the time
-    of one or two transactions. Its smallest value is one percent, so a transaction is made to take
-    at least that long. No fault is needed."""
+    """Set ``max_build_percent``, so that a proposer has time for only one or two transactions.
+
+    That option is the share of the block interval that building a block may take, and is at least
+    1 %. So execution is slowed until one transaction takes that long. No fault is needed.
+    """
     interval_us = scenario.consensus.block_interval
     if interval_us < 100 or not may_shrink_windows(scenario):
         return scenario, []
@@ -160,8 +164,8 @@ def _preexecution(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
 
 
 def _clock_lead(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_clock_lead``, by which a proposal's time may be ahead of a validator's clock. Put
-    clocks off by about as much, but within the tolerated drift."""
+    """Set ``max_clock_lead``, by which a proposal's time may be ahead of a validator's clock. Skew
+    some clocks by a similar amount, but by no more than the protocol must tolerate."""
     stream, cast = draw.stream, draw.cast
     lead_us = TOLERATED_US >> stream.between(1, 2)
     by_us = stream.pick((1, -1)) * stream.between(lead_us // 2, TOLERATED_US)
@@ -171,7 +175,8 @@ def _clock_lead(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
 
 
 def _meets_in_capped_rounds(scenario: Scenario) -> bool:
-    """Whether validators in different capped rounds come together again (QBFT rule 10)."""
+    """Whether validators in different rounds still meet in one if time-outs stop growing. That
+    takes joining others' round changes early, and resending messages (QBFT rule 10)."""
     rules = conduct(scenario)
     return rules.joins_early and rules.resends
 
@@ -188,7 +193,7 @@ def with_drawn_cap(scenario: Scenario) -> Scenario:
 
 
 def with_real_signatures(draw: Draw, scenario: Scenario) -> Scenario:
-    """In a few short runs, replace the fast signatures by Ed25519, whose signer has caches."""
+    """In a few short runs, sign with real Ed25519, so that its code and caches get tested too."""
     if not has_room(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
         return scenario
     return replace(scenario, consensus=replace(scenario.consensus, signatures="ed25519"))

@@ -1,9 +1,11 @@
-"""Estimates when a run's failure became likely.
+"""Estimates at which time a run's failure became likely, for ``chainsim when``.
 
 The run is replayed exactly up to some time, and continued with new random draws for network, disks
-and Byzantine validators. Workload and fault schedule stay fixed. The share of continuations that
-still fail rises sharply around a decisive event. A run of the protocol alone keeps its steps up to
-that time, and the search draws the rest (``redraw.py``).
+and Byzantine validators. Workload and faults stay fixed. The share of continuations that still fail
+rises sharply around a decisive event.
+
+A scenario with a ``schedule`` runs the protocol alone, through a fixed list of deliveries and
+time-outs. Its list is kept up to that time, and the rest is drawn again (``redraw.py``).
 """
 
 from __future__ import annotations
@@ -112,7 +114,7 @@ def likelihood(
     original = _OriginalRun(scenario, check)
     task = Task(scenario=scenario, failure=original.failure, tries=tries)
     coarse = [original.failed_us * k // (points - 1) for k in range(points)]
-    more = max(1, points // 2)
+    extra = max(1, points // 2)
     point_at: dict[int, Point] = {}
     interrupted = False
 
@@ -126,18 +128,18 @@ def likelihood(
             interrupted=interrupted,
         )
 
-    def measured(moments: list[int]) -> None:
-        for point in _measured(
+    def measure_at(moments: list[int]) -> None:
+        for point in _measure_all(
             task, [at_us for at_us in moments if at_us not in point_at], executor
         ):
             point_at[point.at_us] = point
             if tell is not None:
-                tell(len(point_at), points + more)
+                tell(len(point_at), points + extra)
 
     try:
         # First measure evenly over the whole run, then more densely where the curve rises most.
-        measured(coarse)
-        measured(_between(*curve().rise, more))
+        measure_at(coarse)
+        measure_at(_between(*curve().rise, extra))
     except (Interrupted, Abandoned):
         if not point_at:
             raise
@@ -155,7 +157,7 @@ def _between(first: Point, last: Point, count: int) -> list[int]:
     return sorted({first.at_us + width_us * k // (count + 1) for k in range(1, count + 1)})
 
 
-def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
+def _measure_all(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
     """Measure a point for each of the times on the executor, and yield them as they finish."""
     futures = {executor.submit(measure, task, at_us) for at_us in moments}
     try:
@@ -188,7 +190,7 @@ def _reruns(task: Task, at_us: int) -> Iterator[Outcome]:
 
 
 def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
-    """Run the scenario, switching to random streams ``number`` at ``at_us``; keys stay unchanged.
+    """Run the scenario, and switch to the ``number``-th alternative random streams at ``at_us``.
 
     If ``check`` is given, the run ends at its violation, and other optional checks are skipped.
     """
@@ -199,8 +201,8 @@ def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Ou
             world.run(at_us, stop=simulation.may_stop)
         world.reseed(f"{at_us}/{number}")
 
-    further = judges_of(scenario, check)
-    return run_scenario(scenario, memoise=True, begin=begin, further=further, until_failed=check)
+    checks = judges_of(scenario, check)
+    return run_scenario(scenario, memoise=True, begin=begin, further=checks, until_failed=check)
 
 
 class _OriginalRun:
@@ -212,8 +214,8 @@ class _OriginalRun:
         self._first_us: dict[str, int] = {}
         self._last_us = 0
         if scenario.schedule is None:
-            further = judges_of(scenario, check)
-            outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=further)
+            checks = judges_of(scenario, check)
+            outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=checks)
         else:
             finished, recorder = run_steps(scenario, is_told=True), Recorder()
             self._listen(recorder)
@@ -233,18 +235,18 @@ class _OriginalRun:
     def _violated(self, record: Violation) -> None:
         self._first_us.setdefault(record.check, record.at_us)
 
-    def _note(self, record: Record, text: str, *, rare: bool = True) -> None:
-        self._events.append((record.at_us, rare, text))
+    def _note(self, record: Record, text: str, *, is_important: bool = True) -> None:
+        self._events.append((record.at_us, is_important, text))
         self._last_us = max(self._last_us, record.at_us)
 
     def _reached(self, record: Reached) -> None:
-        rare = record.event in MILESTONES
         place = f"view {record.view}" + (f", {record.sequence}" if record.sequence else "")
-        self._note(record, f"{record.node} {record.event} ({place})", rare=rare)
+        text = f"{record.node} {record.event} ({place})"
+        self._note(record, text, is_important=record.event in MILESTONES)
 
     def _sent(self, record: Signed) -> None:
         place = f"round {record.view}" + (f", {record.sequence}" if record.sequence else "")
-        self._note(record, f"{record.node} sends {record.type} ({place})", rare=False)
+        self._note(record, f"{record.node} sends {record.type} ({place})", is_important=False)
 
     def _fault(self, record: FaultChanged) -> None:
         hit = f" of {', '.join(record.nodes)}" if record.nodes else ""
@@ -254,8 +256,8 @@ class _OriginalRun:
         self._note(record, f"{record.node} {record.state}")
 
     def between(self, first_us: int, last_us: int) -> tuple[str, ...]:
-        """Describe the events in a time interval; routine milestones only if none other exist."""
+        """Describe the important events in a time interval or, if there are none, all events."""
         within = [event for event in self._events if first_us < event[0] <= last_us]
-        important = [(at_us, is_rare, text) for at_us, is_rare, text in within if is_rare]
+        important = [(at_us, True, text) for at_us, is_important, text in within if is_important]
         lines = [f"{at_us / 1e6:.3f} s  {text}" for at_us, _, text in important or within]
         return tuple(capped(lines, EVENTS, "… and {:,} more"))

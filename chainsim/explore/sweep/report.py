@@ -1,9 +1,15 @@
 """The result of a sweep as plain values, which ``explore --json`` prints.
 
-A sweep runs one *base* scenario under many seeds, each with its own faults, which a *strategy*
-chooses. Besides full simulations, a seed may run a *ledger alone* (without a network) or the
-*protocol alone* (without ledger and clients). The *journal* is the file from which a sweep resumes.
-A *claim* is a promise that a user's protocol makes to the checks, such as one vote per round.
+A sweep searches for failures: it runs one *base* scenario under many seeds, each with its own
+random faults. Terms:
+
+- A *strategy* is a method of choosing the faults, such as ``aimed`` or ``coverage``.
+- Besides full simulations, a seed may make faster runs of a *ledger alone* (without a network) or
+  of the *protocol alone* (without ledger and clients). The latter are also called *schedules*.
+- A check *judges* a run if it reaches a verdict; it doesn't if nothing relevant happened.
+- The *specification* is a model of PBFT's rules, with which each message of a run is compared.
+- A *claim* is a promise that a user's protocol makes to the checks, such as one vote per round.
+- The *journal* is the file from which an interrupted sweep resumes.
 """
 
 from __future__ import annotations
@@ -235,11 +241,12 @@ def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> S
 
 def _determinism_not_tested(job: Job, sweep: Sweep) -> str:
     """Say why no run was repeated in a new process; empty if one was."""
-    if job.digests and sweep.runs:  # --twice
+    if job.digests and sweep.runs:  # ``--twice`` has repeated every seed
         return ""
     if not sweep.determinism_gaps:
         return "no run was repeated; `chainsim explore --twice` repeats every seed"
-    return max(sweep.determinism_gaps)  # any worker's reason outweighs another's success
+    # Each worker reports its reason, or "" if it did repeat a run. ``max`` prefers any reason.
+    return max(sweep.determinism_gaps)
 
 
 def _unspecified(job: Job) -> Unspecified | None:
@@ -249,18 +256,19 @@ def _unspecified(job: Job) -> Unspecified | None:
     return why_unspecified(job.base) or "disabled"
 
 
-def exit_code(found: Sweep) -> ExitCode:
-    """Return the exit code for a sweep's most severe result; 0 if runs decided and none failed."""
-    kinds = found.findings.kinds
-    codes = [] if found.runs and not found.nothing_decided else [ExitCode.EXPECTATION]
+def exit_code(sweep: Sweep) -> ExitCode:
+    """Return the exit code for a sweep's most severe result. It is 0 only if nothing failed and
+    some run decided a block: a sweep without any decision has tested nothing."""
+    kinds = sweep.findings.kinds
+    codes = [] if sweep.runs and not sweep.nothing_decided else [ExitCode.EXPECTATION]
     if kinds.get("error"):
         codes.append(ExitCode.INTERNAL)
     if kinds.get("safety") or kinds.get("money"):
         codes.append(ExitCode.SAFETY)
     if kinds.get("liveness"):
         codes.append(ExitCode.LIVENESS)
-    if found.lost:
+    if sweep.lost:
         codes.append(ExitCode.INTERNAL)
-    elif found.interrupted:
+    elif sweep.interrupted:
         codes.append(ExitCode.INTERRUPTED)
     return decisive(codes)

@@ -127,7 +127,7 @@ class Censored(msgspec.Struct, frozen=True):
 
     @property
     def waited_us(self) -> int:
-        """The longest wait on record. Censors can also hold up a request that was proposed."""
+        """The longest wait until execution or, for runs of older releases, until the proposal."""
         return self.wait_us or self.longest_us or 0
 
 
@@ -194,7 +194,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         return "; ".join(dict.fromkeys(deeds.no_attack for deeds in self.deeds))
 
     def as_carried_out(self) -> FaultLine:
-        """A Byzantine fault with only the validators that acted, from their first act on."""
+        """Narrow a Byzantine fault to the validators that really misbehaved, and to the time from
+        their first act. Any other fault is returned unchanged."""
         acted = tuple(deeds for deeds in self.deeds or () if deeds.counts)
         if not acted:
             return self
@@ -258,11 +259,12 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         return f"censored {plural(total, 'request')}: {'; '.join(parts)}"
 
     def what_each_did(self, clock: Clock) -> list[str]:
-        """A line for each Byzantine validator; none if ``no_effect`` says it all."""
+        """One line on the acts of each Byzantine validator; no lines if the fault had no effect."""
         if self.no_effect:
             return []
         refusers = self.refusers or ()
-        # A refusal is an act of the whole coalition, so none of its members was idle.
+        # If the coalition refused to sign a removal, don't report any member as having done
+        # nothing.
         shown = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
         lines = [_shown_deeds(deeds, clock) for deeds in shown]
         return lines + [f"{node}: refused to sign a removal" for node in refusers]

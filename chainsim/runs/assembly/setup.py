@@ -1,9 +1,12 @@
 """Populates a simulated world with a scenario's nodes, keys, genesis and planned transactions.
 
-``Setup`` is the base class of ``Simulation``, without checks or measurement. The *plan* lists every
-transaction that the scenario will submit. A *verb* is an action of several transactions, such as
-``admit`` (add a validator); it comes from the file or is *typed* by a user during the run. An
-*external* protocol runs in a child process.
+``Setup`` is the base class of ``Simulation``, without checks or measurement. Terms:
+
+- The *plan* lists every transaction that the scenario will submit.
+- A *verb* is an action of several transactions, such as ``admit`` (add a validator). It comes from
+  the scenario file, or a user *types* it into the dashboard during the run.
+- A *newcomer* is a party or node that is not in the genesis, and joins during the run.
+- An *external* protocol is a user's consensus protocol that runs in a child process.
 """
 
 from __future__ import annotations
@@ -82,8 +85,8 @@ class Setup:
         plan: Sequence[Submission] = (),
     ) -> None:
         """``genesis`` is given for a deployed network, whose keys don't derive from the seed.
-        A ``plan`` replaces that of the workloads. Newcomers join only a plain ``World``; any other,
-        such as that of real processes, starts with all of them."""
+        ``legacy`` selects the behaviour of an older release, to replay one of its runs. A ``plan``
+        replaces the one that the scenario's workloads would generate."""
         if scenario.schedule is not None:
             raise Refused(NO_SIMULATION)
         self.scenario = scenario
@@ -92,8 +95,10 @@ class Setup:
         self.verifier: Final[Verifier] = self.keys.scheme.verifier()
         self.genesis: Final = genesis or make_genesis(scenario, self.keys)
         spec = chain_spec(scenario, self.genesis, self.verifier)
+        # Only a simulated world can add nodes during a run. Any other, such as one of real
+        # processes, starts the newcomers' nodes with the rest; they idle until they are admitted.
         starts_all = world is not World
-        if starts_all:  # a later validator then runs without blocks until its admission is due
+        if starts_all:
             spec = replace(spec, directory=(*spec.directory, *newcomers(scenario).nodes))
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
@@ -114,7 +119,7 @@ class Setup:
         self.plan: Final = list(plan or submissions(scenario, self.genesis, self.keys))
         """Every submission of the workloads and faults, by planned time; see ``extend_plan``."""
         self.price_days: Final = price_days(self.plan)
-        """The day for which each trade was priced; it grows as verbs are typed."""
+        """The day for which each trade was priced. Trades that a user types are added later."""
         settings = replace(world_settings(scenario), unsteady_faults=legacy.unsteady_faults)
         if legacy.skips_less:
             settings = replace(settings, estimates_from_us=None)
@@ -136,27 +141,32 @@ class Setup:
         self._reserve_node_names(starts_all=starts_all)
 
     def _reserve_node_names(self, *, starts_all: bool) -> None:
-        """Lets faults name the nodes that the file's ``admit`` verbs will start. Typed verbs are
-        left out, since a name can't change its meaning during a run. So are verbs with ``at_once``,
-        which keep the behaviour of release 0.13.0."""
-        late = self.nodes.newcomers
+        """Lets faults refer by name to the validators that ``admit`` verbs will start later.
+
+        Typed verbs reserve no name, since a name must not change its meaning during a run. Nor do
+        verbs with the option ``at_once``, under which the name means the party's client.
+        """
+        joining = self.nodes.newcomers
         for step in self.plan:
             verb = step.verb.spec if step.verb else None
-            if verb is None or verb.typed or verb.at_once or verb.admit not in late.nodes:
+            if verb is None or verb.typed or verb.at_once or verb.admit not in joining.nodes:
                 continue
-            party = late.parties.get(verb.admit)
+            party = joining.parties.get(verb.admit)
             has_earlier_client = party is None or party.role != "validator"
+            # Until the recorded time, the party has only a client, and its name means that client.
             self.world.admissions.setdefault(verb.admit, step.at_us if has_earlier_client else 0)
             if not starts_all:
                 self.world.latecomers[verb.admit] = verb.admit
 
     @cached_property
     def places(self) -> list[Place | None]:
-        """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
+        """For each planned transaction, a ``Place`` that tells which earlier transactions it must
+        wait for; None if it waits for none."""
         in_order = places(
             self.plan,
             self.world.settings.answer_us,
             unannounced_orders=self.scenario.meanings.unannounced_orders,
+            # These releases made all later transactions wait for a change of the validator set.
             seats_hold_rounds=self.scenario.as_release in ("0.13.0", "0.14.0", "0.15.0"),
         )
         return list(in_order)
@@ -172,7 +182,8 @@ class Setup:
             self.session.close()
 
     def _take_census(self) -> Iterable[Message]:
-        """Frees the old packets that only a diagnosis might need, and lists those in flight."""
+        """Lists the messages in flight, whose bytes the host of an external protocol counts.
+        First frees the old packets that were kept only to diagnose a stall."""
         if (activity := self.world.recorder.activity) is not None:
             activity.trim_packets()
         return unhandled(self.world)
@@ -185,6 +196,8 @@ class Setup:
     def _observe(
         self, node: NodeId, is_twin: bool, local_us: int, event: Event | None, effects: list[Effect]
     ) -> None:
+        """Traces an event that a node has handled, with its effects. ``is_twin`` marks the second
+        copy of a Byzantine validator that runs twice under one key."""
         exchanges = None
         if self.session is not None:
             exchanges, self.session.exchanges = tuple(self.session.exchanges or ()), []
@@ -200,11 +213,13 @@ class Setup:
         return []
 
     def _trace_invariant(self, node: NodeId, local_us: int, violation: str) -> None:
+        """Traces a test of an external protocol's own invariant, with its violation if any."""
         at_us = self._virtual_us(node, local_us)
         self.world.recorder.detail(InvariantTested(at_us, node, violation))
 
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
-        """Builds a Byzantine behaviour that can sign only for its validator or its accomplices."""
+        """Returns the wrapper that makes validator ``id_`` Byzantine. The attacker gets only that
+        validator's keys and, if the behaviour shares keys, those of its accomplices."""
         kind = traits_of(behaviour)
         members = options.members if kind.SHARES_KEYS else ()
         attacker = Attacker(
@@ -221,10 +236,10 @@ class Setup:
                 Accessory(other, partial(self._keys_of, other)) for other in members if other != id_
             ),
         )
-        second = partial(self.nodes.validator, id_, is_twin=True)
+        twin = partial(self.nodes.validator, id_, is_twin=True)
         if is_users(behaviour):
-            return disguise(UsersBehaviour(attacker, find_attack(behaviour), Guard().call), second)
-        return disguise(kind(attacker), second)
+            return disguise(UsersBehaviour(attacker, find_attack(behaviour), Guard().call), twin)
+        return disguise(kind(attacker), twin)
 
     def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:
         """A validator's current signing keys, oldest first."""
@@ -233,7 +248,7 @@ class Setup:
     def _intruder(
         self, id_: NodeId, attack: str, tactics: Tactics, draws: Draws, key: TimerKey
     ) -> Disguise:
-        """Builds a client attack that has only its own party's signing key."""
+        """Returns the wrapper that makes a client attack, with only its own party's key."""
         party = self.clients[id_]
         attacker = ClientAttacker(
             id=id_,
@@ -248,5 +263,5 @@ class Setup:
         return lambda inner: Rogue(inner, partial(ATTACKS[attack], attacker), key)
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
-        """The shared execution cache for a validator, if any."""
+        """The cache of executed blocks that a validator shares with others; subclasses give one."""
         return None

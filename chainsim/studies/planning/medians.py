@@ -1,7 +1,7 @@
 """Summarises runs that differ only in their seeds, for the tables and charts of ``run --vary``.
 
-A ``RunRow`` has the measurements of one run, and its ``point`` is its combination of settings. A
-figure is only a lower bound (``at_least``) if requests were still open at the end of its run.
+A ``RunRow`` has the measurements (*figures*) of one run, and its ``point`` is its combination of
+settings. A figure is only a lower bound (``at_least``) if requests were still open at the end.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ def by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
 
 
 def in_business_currency(rows: Sequence[RunRow]) -> Sequence[RunRow]:
-    """The rows with their money in the currency that was traded, instead of the home currency.
+    """Restate the rows' money in the currency that was traded, instead of the chain's main one.
 
-    The rows stay unchanged unless each of them has a single such currency.
+    The rows stay unchanged unless each run traded in exactly one currency, other than the main one.
     """
     shown = []
     for row in rows:
@@ -45,8 +45,8 @@ def in_business_currency(rows: Sequence[RunRow]) -> Sequence[RunRow]:
 
 
 def median(values: Iterable[int | None], *, upper: bool = False) -> int | None:
-    """The median of the known values; None if there are none. Like p50 within a run, it is a value
-    that occurred: the lower of the two middle ones if their number is even, or the ``upper``."""
+    """The median of the values other than None; None if there are no such values. Of an even
+    number, it is the lower middle one, or the higher if ``upper`` is set, and never their mean."""
     known = sorted((value for value in values if value is not None), reverse=upper)
     return percentile(known, 50) if known else None
 
@@ -55,12 +55,12 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
     """The median of a figure over the runs that have it. It is marked as a lower bound if it
     depends on a run whose figure is only a lower bound."""
     known = [figure for run in runs if (figure := run.figure(name, asset))]
-    # Every figure takes the better middle value, or else uptime and downtime would disagree.
+    # Always take the more favourable middle value, so that uptime and downtime are of the same run.
     upper = METRICS[name].lower_is_worse
     value = median((figure.value for figure in known), upper=upper)
     if value is None:
         return None
-    # Raise each lower bound above the median. If that moves the median, it depends on them.
+    # The true value behind a lower bound may be higher. Test whether the median would then move.
     risen = median(
         (value + 1 if figure.at_least else figure.value for figure in known), upper=upper
     )
@@ -68,8 +68,8 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
 
 
 def median_served(runs: Iterable[RunRow]) -> int | None:
-    """The median of the hourly rates that the network served. It is None if any run's rate is
-    unknown, since those runs, whose requests stayed open, are the worst."""
+    """The median of the hourly rates that the network served; None if any run's rate is unknown.
+    Such runs ended with open requests, so leaving them out would hide the worst ones."""
     rates = [run.load.served_per_hour if run.load else None for run in runs]
     return None if None in rates else median(rates, upper=True)
 
@@ -80,7 +80,8 @@ def is_behind(runs: Iterable[RunRow]) -> bool:
 
 
 def shows_served(rows: Iterable[RunRow]) -> bool:
-    """Whether a table or chart has the rate served, in place of the rates of the whole run."""
+    """Whether some run measured the rate served under a steady load. Tables and charts then show
+    that rate instead of the average over the whole run."""
     return any(row.load and row.load.served_per_hour is not None for row in rows)
 
 

@@ -1,11 +1,16 @@
 """Runs each combination of settings of a stress test or of ``run --vary``, and keeps the results.
 
-A *task* is one scenario with its ``Point`` of overrides, known by its index, and its result is a
-*row*. ``chainsim stress`` begins with a *grid* of outages. It then adds the most harmful starts
-that a search finds, and perhaps outages of pairs of institutions. So the tasks come in *rounds*.
+A *task* is a scenario to run, with its ``Point``: the tuple of ``path=value`` overrides that made
+it. A task is known by its index, and its result is a *row*. The *journal* is a file of finished
+rows, from which an interrupted test resumes.
 
-Every run here is a full simulation. The subclass in ``confirmation.py`` first *screens* them, which
-is a quick estimate without consensus.
+``run --vary`` knows all its tasks from the start. ``chainsim stress`` begins with a *grid*: an
+outage of each *target* (such as a city or a bank) at regular start times. A search then looks for
+worse start times in between, and adds them as tasks. Outages of pairs of institutions may follow.
+The grid is repeated for each *remedy* (alternative settings to compare) and each day's payment log.
+
+Every run here is a full simulation. The subclass in ``confirmation.py`` first *screens* each task,
+which is a quick estimate without consensus, and then *confirms* the worst by full runs.
 """
 
 from __future__ import annotations
@@ -42,7 +47,8 @@ T = TypeVar("T")
 Progress = Callable[[int, int], None]
 """Receives the numbers of finished runs and of all runs."""
 Market = tuple[Point, int]
-"""The settings and the seed of the runs that share a run without faults."""
+"""Settings other than the outage, and a seed. The tasks that agree in both are compared with the
+same baseline run without faults."""
 
 MAX_SEED: Final = 2**63 - 1
 
@@ -65,8 +71,7 @@ class Runs:
         *,
         grid: OutageGrid | None = None,
     ) -> None:
-        """With a ``grid``, the test also runs the worst starts that a search finds, and any
-        pairs."""
+        """``grid`` is given for ``chainsim stress``; without it, no tasks are added later."""
         require_small_grid((len(variants.points), seeds))
         self._variants: Final = variants
         self._seeds: Final = seeds
@@ -81,8 +86,8 @@ class Runs:
         self._has_all_tasks = grid is None
         self._done = 0
         self._planned = 0
-        """The number of runs that are known to be needed. A confirmed row takes two, and the search
-        of a target counts as one."""
+        """The number of runs that are known to be needed, for the progress display. A screened and
+        confirmed task counts as two, and the search for one target's worst start as one."""
         for point in variants.points:
             self._add(point)
 
@@ -102,11 +107,10 @@ class Runs:
         return len(self._finished) == self.total and self._has_all_tasks
 
     def ranking(self, *, asks_screening: bool, is_provisional: bool = False) -> Ranking:
-        """The finished runs, of which there must be one, in the order of the test's figure."""
+        """Rank the finished runs by the test's metric. At least one run must have finished."""
         variants = self._variants
         assert variants.figure is not None
-        # The number of Byzantine validators that each remedy (combination of other settings)
-        # tolerates.
+        # Remedy -> the number of Byzantine validators that the network tolerates with it.
         dishonest = {}
         for point, scenario in variants.scenarios.items():
             remedy = (variants.outages.get(point) or read_outage(point)).remedy
@@ -136,7 +140,8 @@ class Runs:
 
     @cached_property
     def _has_equal_seeds(self) -> bool:
-        """Whether the first two seeds give the same transactions on each day, as a log does."""
+        """Whether the seed makes no difference to the transactions, as when a recorded log is
+        replayed. Only the first two seeds are compared."""
         if self._seeds == 1 or self._grid is None:
             return False
         days = {outage.day: point for point, outage in self._variants.outages.items()}
@@ -200,7 +205,8 @@ class Runs:
         self._has_all_tasks = True
 
     def _with_worst_starts(self, indexes: Sequence[int]) -> Iterator[list[int]]:
-        """Yield the tasks of each day and seed, with those that the search adds to them."""
+        """Yield the tasks ``indexes`` in one group for each day and seed. Each group is extended by
+        tasks for the worst start times that the search finds."""
         assert self._search is not None
         samples: dict[tuple[Point, int], dict[int, PlannedOutage]] = {}
         targets = set()
@@ -267,15 +273,15 @@ class Runs:
         self._keep(index, row)
 
     def _keep(self, index: int, row: RunRow) -> None:
-        """Store a task's row. A full run that replaces a screened one keeps that as its
-        estimate."""
+        """Store a task's row. If it replaces a screened row, keep the latter's figures in it as
+        ``estimate``."""
         if screened := self._finished.get(index):
             row = replace(row, estimate=screened.money)
         self._finished[index] = row
         self._done += 1
 
     def _report(self, _progress: object = None) -> None:
-        checkpoint()
+        checkpoint()  # raises after Ctrl-C or the time limit
         self._progress(self._done, self._planned)
 
     def _market_of(self, index: int) -> Market:
@@ -283,7 +289,7 @@ class Runs:
         return market_settings(point), scenario.seed
 
     def _by_market(self, indexes: Iterable[int]) -> list[list[int]]:
-        """The indexes of tasks, in groups that share the run without faults."""
+        """Group task indexes by their ``Market``, so that each group shares a baseline run."""
         groups: dict[Market, list[int]] = {}
         for index in indexes:
             groups.setdefault(self._market_of(index), []).append(index)

@@ -7,12 +7,12 @@ shared run then continues to its end, as the *baseline* with which each outage i
         └─> outage            ├─> outage
                               └─> outage
 
-Each of these is a process. Just before a start, the run continues in a fork, and its old process
-sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
-snapshot forks a branch, which adds an outage's faults and sends its result to the main process.
+Each of these is a process. Just before an outage's start time, the shared run forks: the child
+continues, and the parent sleeps as a *snapshot*. On request, a snapshot forks a *branch*, which
+adds an outage's faults, finishes the run, and sends its result to the main process. So the shared
+run can begin before it is known which outages will be wanted.
 
-``runs.paired_runs.branching`` explains why a branch equals a run that had its faults from the
-start.
+``runs.paired_runs.branching`` explains why a branch equals a run that had its faults all along.
 """
 
 from __future__ import annotations
@@ -55,13 +55,13 @@ _ACKNOWLEDGEMENT: Final = b"A"
 
 
 def can_branch(scenario: Scenario) -> bool:
-    """Whether a shared run gives exactly this scenario's run, and exactly its baseline."""
+    """Whether branching off a shared run gives the same results as running this scenario alone."""
     # The shared run is built before its faults are known, so it takes only plain outages.
     return not obstacle_in(scenario) and has_usual_deadlines(scenario)
 
 
 class SharedRun:
-    """The full runs of one market and seed. Call ``close`` to end its processes."""
+    """The shared run of scenarios that differ only in their outages. ``close`` ends its forks."""
 
     def __init__(
         self,
@@ -69,8 +69,11 @@ class SharedRun:
         forks: Forks[RunRow],
         likely: Iterable[int] = (),
     ) -> None:
-        """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch.
-        The snapshots are taken for the ``likely`` ones, or else for all."""
+        """Begin the shared run, as a job in the process pool ``forks``.
+
+        ``tasks`` maps an index to a scenario and its settings, and ``can_branch`` must hold for
+        all. Snapshots are timed for the tasks ``likely`` to be started, by default for all.
+        """
         self._tasks: Final = tasks
         self._forks: Final = forks
         first, _ = next(iter(tasks.values()))
@@ -80,7 +83,8 @@ class SharedRun:
         self._requests: Final[dict[int, socket.socket]] = {}
         """The main process's connection to each snapshot, by its start."""
         self._inboxes: Final[dict[int, socket.socket]] = {}
-        """The other ends. Each stays open only in its snapshot, so a lost one is noticed."""
+        """The snapshots' ends of those connections. Each stays open only in its own snapshot, so
+        that the main process notices if the snapshot dies."""
         starts_us = {index: start_us(scenario) for index, (scenario, _) in tasks.items()}
         wanted_us = [starts_us[index] for index in likely or tasks]
         for at_us in _spread([min(starts_us.values()), *wanted_us]):
@@ -96,12 +100,15 @@ class SharedRun:
         on_row: Callable[[RunRow], None],
         task: tuple[Scenario, Point] | None = None,
     ) -> None:
-        """Run one of the tasks, as ``Forks.start`` would. A ``task`` that has been added since may
-        differ from the first only in its faults, which must not begin sooner."""
+        """Start a branch for the task ``index``, whose result goes to ``on_row``.
+
+        ``task`` gives a task that the constructor didn't get. It may differ from the others only in
+        its faults, which must not begin before the first snapshot.
+        """
         scenario, point = task or self._tasks[index]
-        own_us = start_us(scenario)
+        outage_us = start_us(scenario)
         # Ask the latest snapshot before the outage, and pass it a pipe for the result.
-        snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= own_us)]
+        snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= outage_us)]
         reader, writer = Pipe()
         self._forks.expect(reader, on_row)
         # The errors below mean that the snapshot is lost, which the reader then reports.
@@ -175,7 +182,8 @@ class SharedRun:
                 self._children.fork(partial(send_result, branch, writer))
 
     def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> RunRow:
-        """Finish the run with an outage's faults, or run it from the start if it can't branch."""
+        """Finish the run with an outage's faults. If the scenario needs other clients or differs in
+        more than its faults, run it from the start instead."""
         simulation = run.simulation
         has_same_nodes = has_usual_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:
@@ -195,6 +203,6 @@ def _without_faults(scenario: Scenario) -> Scenario:
 
 
 def _spread(starts_us: Iterable[int]) -> list[int]:
-    """The starts that get a snapshot: the first one, and others at even steps."""
+    """Choose up to ``MAX_SNAPSHOTS`` start times, evenly from the sorted list, with the first."""
     distinct = sorted(set(starts_us))
     return distinct[:: ceil(len(distinct) / MAX_SNAPSHOTS)]

@@ -1,8 +1,9 @@
-"""Runs a test cluster's simulation in steps that a saved scenario can reproduce.
+"""Advances the simulation behind ``Cluster``, the class with which users write tests, step by step.
 
-The ``Recording`` holds the scenario, with all that the test has added to it: requests, faults and
-*verbs* (actions such as ``pay``). A step ends only after the last event of a microsecond, as a
-scenario does. If the running simulation can't take a change, it is rebuilt and replayed.
+A test runs the simulation for a while (a *step*), adds requests or faults, and runs it further. The
+``Recording`` holds the scenario with all these additions, so that a failed test can be saved and
+replayed. A scenario can't act in the middle of a virtual microsecond, so a step always ends after
+the last event of one. If the running simulation can't take an addition, it is rebuilt and replayed.
 """
 
 from __future__ import annotations
@@ -34,15 +35,15 @@ class Stepper:
         self.now_us = -1
         """The current virtual time; -1 before the first event."""
         self.watch: Callable[[Record], bool] | None = None
-        """Ends the step at the first record that it accepts, and is then reset to None."""
+        """A predicate on trace records. The first match ends the step, and resets it to None."""
         self.stops_at_answer = False
-        """Whether the step ends when a client gets a result, or gives a request or a verb up."""
+        """Whether the step ends as soon as a client gets a result, or gives up on a request."""
         self.choosers: Final[dict[int, Chooser]] = {}
-        """The test's filter functions, by the index of their fault."""
+        """Fault index -> the test's function that selects the messages for that fault."""
         self.has_raised = False
         """Whether an exception has passed through the simulation."""
         self.ledgers_read: Final[set[str]] = set()
-        """The validators whose ledgers the test has read, since a wait last cleared this set."""
+        """The validators whose ledgers the test has read; ``Cluster`` clears it when it waits."""
         self._is_stopping = False
         self._build()
 
@@ -61,7 +62,7 @@ class Stepper:
             world.run(until_us, stop=stop)
         except BaseException:
             self.has_raised = True
-            self.now_us = until_us  # so that the scenario reaches what went wrong
+            self.now_us = until_us  # so that a saved scenario runs far enough to raise it again
             raise
         self.now_us = world.now_us
 
@@ -74,14 +75,14 @@ class Stepper:
         clients = self.simulation.clients, self.simulation.world.joined
         # The simulator skips rounds of empty blocks while idle. With a new fault, the replay
         # simulates the round that is being skipped, so its trace may differ.
-        holds_round = self.simulation.world.skipper.empty_blocks.is_running
+        is_skipping = self.simulation.world.skipper.empty_blocks.is_running
         self.simulation.release_child()
         self._build()
         if self.now_us >= 0:
             self.simulation.world.run(self.now_us)
-        # The boot of a client is in the digest.
+        # A new client changes the digest too, because its boot is traced.
         has_new_client = (self.simulation.clients, self.simulation.world.joined) != clients
-        may_differ = changes_past or has_new_client or holds_round
+        may_differ = changes_past or has_new_client or is_skipping
         assert may_differ or self.simulation.recorder.digest() == before, (
             "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
         )
@@ -91,7 +92,7 @@ class Stepper:
         simulation = self.simulation
         client = simulation.nodes.client_of(party)
         added_by_test = range(len(self.recording.base.workload), len(simulation.scenario.workload))
-        # The scenario's own steps may have followed it within the same microsecond.
+        # Search backwards: the scenario's own workloads may have sent more in the same microsecond.
         for number in range(simulation.measurement.log.tickets[client], 0, -1):
             row = simulation.measurement.log.rows.get((client, number))
             if row and (row.step is None or simulation.plan[row.step].workload in added_by_test):
@@ -125,11 +126,13 @@ class Stepper:
         recorder.after_seal = self._after_seal
 
     def _after_seal(self, recorder: Recorder) -> None:
-        """Follow the chains while ``Cluster.run`` settles requests after the scenario's end."""
+        """Keep following the validators' chains after the scenario's end, when the recorder drops
+        its subscribers (*seals*), but ``Cluster.run`` still lets open requests finish."""
         for kind in MILESTONES:
             recorder.subscribe(kind, self.history.follow)
 
     def _on_record(self, record: Record) -> None:
+        """Add a record to the history, and note if it is only repeated by a node that restarts."""
         if type(record) is records.Reached:
             host = self.simulation.world.network.hosts[record.node]
             boot = host.boot_milestones

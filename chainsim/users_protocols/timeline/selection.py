@@ -1,4 +1,13 @@
-"""Picks the steps of a timeline that explain a violation, or that the user asks for."""
+"""Picks the steps of a run's timeline that explain a violation, or that the user asks for.
+
+The timeline helps users to debug a consensus protocol. Each *step* is one event that a node handled
+(a message, a timer, a boot) with its effects, or the start or end of a fault. A step's ``lane`` is
+its node's id, such as "v1"; it is "v1'" for the second copy of a Byzantine node that runs twice,
+and empty for a fault. An *index* is a position in the replicated log.
+
+``conflict`` finds the steps at which a safety property broke. They are passed on as ``ends``, and
+printed with the mark ✗. A *stall* is a violation of liveness, and has no such steps.
+"""
 
 from __future__ import annotations
 
@@ -51,8 +60,10 @@ def brief(
     summary: RunSummary | None,
     fits: Callable[[list[TimelineStep]], bool],
 ) -> tuple[list[TimelineStep], str]:
-    """Select the steps that best explain the first violation, as many as ``fits`` accepts. Return
-    them with a description. ``ends`` are the violating steps, from ``conflict``."""
+    """Select the steps for a short timeline of the first violation, and describe the selection.
+
+    Groups of steps are added, the most relevant first, as long as ``fits`` accepts the result.
+    """
     violation = summary.first_violation if summary else None
     faults = summary.faults if summary else ()
     honest = honest_steps(steps, summary) or steps
@@ -69,10 +80,10 @@ def brief(
     for group in groups:
         chosen |= {step.number: step for step in group}
         period = [chosen[number] for number in sorted(chosen)]
-        more = sorted(period + _faults(steps, period, faults), key=lambda step: step.number)
-        if shown and not fits(more) and all(end in shown for end in ends):
+        extended = sorted(period + _faults(steps, period, faults), key=lambda step: step.number)
+        if shown and not fits(extended) and all(end in shown for end in ends):
             break
-        shown = more
+        shown = extended
     return shown, what
 
 
@@ -81,6 +92,8 @@ def _faults(
 ) -> list[TimelineStep]:
     """The steps that start or end the latest faults that were active during the ``shown`` steps."""
     lanes = {step.lane for step in steps}
+    # Sort keys: Byzantine faults come first, then those that began last. Faults without any effect,
+    # or only on nodes outside the timeline, are left out.
     active = [
         (not fault.hostile, -fault.from_us, fault.index)
         for fault in faults
@@ -98,8 +111,8 @@ def _faults(
 
 def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
     """The steps of the validators that are never Byzantine."""
-    hostile = {"", *(summary.byzantine if summary else ())}
-    return [step for step in steps if step.lane.rstrip("'") not in hostile]
+    excluded = {"", *(summary.byzantine if summary else ())}
+    return [step for step in steps if step.lane.rstrip("'") not in excluded]
 
 
 def until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
@@ -114,11 +127,11 @@ def _stall(steps: list[TimelineStep], violation: FirstViolation) -> tuple[list[T
     If the violation names a validator, only its decisions count: the others may be going on.
     """
     before = until_stall(steps, violation)
-    own = [step for step in before if step.lane == violation.node] or before
-    index = max(step.height for step in own)
+    node_steps = [step for step in before if step.lane == violation.node] or before
+    index = max(step.height for step in node_steps)
     reached = (
         step
-        for step in own
+        for step in node_steps
         if step.height == index
         or any(effect.what == "decide" and effect.index == index for effect in step.effects)
     )
@@ -165,8 +178,12 @@ def select(
 
 
 def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
-    """Return the step of the first violation, preceded by any honest step that it contradicts.
-    Empty for a stall, or if the step is unknown. Without a summary, return the run's last step."""
+    """Return the step at which the first violation happened, preceded by any step of an honest node
+    that it contradicts, such as another decision for the same index.
+
+    The result is empty for a stall, or if the step is not in the timeline. Without a ``summary`` of
+    the run's checks, it is the run's last step.
+    """
     steps = timeline.steps
     if summary is None:
         return steps[-1:]
@@ -177,15 +194,19 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
     if timeline.is_cut and steps[-1].at_us < violation.at_us:
         return []
     before = honest_steps(steps, summary)
-    # A schedule ends at its violation, when the clocks of other nodes may show later times.
+    # A replayed counterexample (a "schedule") ends at its violation, so all its steps came before.
+    # Their times can't be compared, because the clocks of other nodes may be ahead.
     if not summary.schedule:
         before = [step for step in before if step.at_us <= violation.at_us]
+    # A protocol can make *claims* for the checks to verify, such as "I vote for X in round 3". Two
+    # claims violate a rule by contradicting each other; a single one by citing a false quorum.
     is_quorum = len(violation.claims) == 1
     if claimed := [
         step for claim in violation.claims for step in _claiming(before, claim, is_quorum)
     ]:
         return claimed
-    own = [step for step in before if step.lane == violation.node]
+    node_steps = [step for step in before if step.lane == violation.node]
+    # Otherwise look for the node's last election or decision, and for one that contradicts it.
     what = "elected" if violation.check == "one-leader-per-term" else "decide"
     outcomes = [
         (step, item)
@@ -205,15 +226,20 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
             rivals = [s for s, outcome in outcomes if _contradict(outcome, item)]
         if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
             return [rival for rival in rivals[:1] if rival is not step] + [step]
-    # Effects are traced after the CPU and disk are done, so the last step may be a later one.
-    is_about = own and any(effect.index == violation.height > 0 for effect in own[-1].effects)
-    return own[-1:] if is_about or violation.check == "invariant" else []
+    # Fall back on the node's last step. That may have come after the violating one, since effects
+    # are traced only when CPU and disk are done, so it must concern the same index.
+    last_effects = node_steps[-1].effects if node_steps else []
+    is_about = any(effect.index == violation.height > 0 for effect in last_effects)
+    return node_steps[-1:] if is_about or violation.check == "invariant" else []
 
 
 def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:
-    """Find the step that made ``claim``; empty if it is no longer in ``steps``. Claims take effect
-    only once durable, so this need not be the last step that claimed the same key."""
-    found = [
+    """Return the step that made ``claim`` in a list, which is empty if ``steps`` lacks it.
+
+    A claim takes effect only once it is on disk, so the node may have made later claims under the
+    same key. The latest step with the same value is therefore preferred to the latest of all.
+    """
+    candidates = [
         (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
         for step in steps
         if step.lane == claim.node and step.at_us <= claim.at_us
@@ -221,7 +247,7 @@ def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> l
         if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
         if (item.kind in QUORUM_RULES) == is_quorum
     ]
-    return [max(found, key=lambda entry: entry[:2])[2]] if found else []
+    return [max(candidates, key=lambda entry: entry[:2])[2]] if candidates else []
 
 
 def _contradict(one: Item, other: Item) -> bool:
@@ -231,7 +257,11 @@ def _contradict(one: Item, other: Item) -> bool:
 
 
 def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
-    """The steps without those that change nothing and repeat earlier ones, such as heartbeats."""
+    """Drop the steps that change no state and only repeat earlier ones, such as heartbeats.
+
+    A node's step is dropped if it equals an earlier one since the node booted, or if ``REPEATS``
+    steps of the same shape (equal but for numbers) have occurred since the node's state changed.
+    """
     seen: dict[str, set[object]] = defaultdict(set)
     shapes: dict[str, Counter[object]] = {}
     kept = []
@@ -258,24 +288,27 @@ def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
 def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
     """Select the steps about log position ``index``, and the elections around it.
 
-    A step is about a position if it names it, or mentions a request that was decided there. Each
-    comes with the timer, boot or submission that caused it, and with all other effects of that.
+    A step is about a position if it names it, or mentions a request that was decided there.
+    Whole *cascades* are selected: a timer, boot or submission (the *root*), and all the steps that
+    it caused through messages and disk syncs.
     """
     decided = [item for step in steps for item in step.effects if item.what == "decide"]
-    own = {token for item in decided if item.index == index for token in item.tokens}
-    others = {token for item in decided for token in item.tokens} - own
+    requests = {token for item in decided if item.index == index for token in item.tokens}
+    others = {token for item in decided for token in item.tokens} - requests
     roots: dict[int, int] = {}
     about, elsewhere = set[int](), set[int]()
     for step in steps:
         roots[step.number] = roots.get(step.cause, step.number)
         tokens = {token for item in step.items for token in item.tokens}
         labels = {item.index for item in step.items if item.index and step.lane}
-        if tokens & own or index in labels:
+        if tokens & requests or index in labels:
             about.add(step.number)
         elif tokens & others or labels:
             elsewhere.add(step.number)
     if not about:
         return []
+    # Add the elections from the last one before the position on. Add the disk writes since then
+    # too, unless their cascade is about other positions.
     cascades = {roots[number] for number in about}
     elections = [step.number for step in steps if step.has(*LEADERSHIP)]
     start = max((roots[n] for n in elections if n < min(about)), default=0)

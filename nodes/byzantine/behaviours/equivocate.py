@@ -1,4 +1,8 @@
-"""As the primary, proposes two different batches to two groups, and votes for both."""
+"""As the primary, proposes two different batches to two groups, and votes for both.
+
+This is one of the behaviours that a Byzantine fault can give a validator. It rewrites the messages
+that an honest replica sends. ``Behaviour`` documents the upper-case class attributes.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +18,14 @@ from nodes.byzantine.base import Rewriter, sent
 from nodes.byzantine.sampling import Sampling
 
 CERTIFICATE: Final = "certificate"
+"""The value of ``options.changes`` that makes the attacker equivocate in a NEW-VIEW as well."""
 BOTH: Final = ("order", "time")
 """The default differences between the two batches."""
 
 
 def another(batch: Batch, changes: tuple[str, ...] = BOTH) -> Batch:
-    """A copy of ``batch`` with ``changes``: ``order`` reverses the requests, ``time`` adds a
-    microsecond, ``request`` drops the last request."""
+    """Return a batch that conflicts with ``batch``. Of the ``changes``, "order" reverses its
+    requests, "time" adds a microsecond, and "request" drops the last request."""
     requests = batch.requests[:-1] if "request" in changes else batch.requests
     return msgspec.structs.replace(
         batch,
@@ -62,6 +67,7 @@ class Equivocate(Rewriter):
         return super().outbound(now_us, effects)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        """Return the messages that ``to`` gets in place of ``message``."""
         first, second = self.attacker.halves()
         if isinstance(message, Proposal) and message.batch is not None:
             shown = self._propose(message, message.batch, to in second)
@@ -69,7 +75,7 @@ class Equivocate(Rewriter):
                 shown = [*self._propose(message, message.batch, False), *shown]
             return shown
         if isinstance(message, NewView) and to in second:
-            return [*([message] if to in first else []), *self._open(message)]
+            return [*([message] if to in first else []), *self._forge_new_view(message)]
         if to in second and isinstance(message, Vote):
             conflicting = self._conflicting.get((message.view, message.sequence))
             if conflicting is not None:
@@ -88,13 +94,15 @@ class Equivocate(Rewriter):
         return [proposal, *self.attacker.votes_for(proposal)]
 
     def hear(self, message: Message) -> None:
+        """Collect the VIEW-CHANGEs from which a conflicting NEW-VIEW can be built."""
         if isinstance(message, ViewChange) and CERTIFICATE in self.attacker.options.changes:
             if any(message.view > known.view for known in self._view_changes.values()):
                 self._view_changes.clear()
             self._view_changes[message.digest_bytes] = message
 
-    def _open(self, honest: NewView) -> list[Message]:
-        """Build a conflicting NEW-VIEW, with its altered VIEW-CHANGE and the attacker's votes."""
+    def _forge_new_view(self, honest: NewView) -> list[Message]:
+        """Build a NEW-VIEW that conflicts with ``honest``, by hiding the prepared certificates in
+        the attacker's own VIEW-CHANGE. Return it with that VIEW-CHANGE and the attacker's votes."""
         attacker = self.attacker
         changes = [self._view_changes.get(digest) for _, digest in honest.view_changes]
         own = next((change for change in changes if change and change.sender == attacker.id), None)

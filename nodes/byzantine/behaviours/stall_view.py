@@ -1,8 +1,9 @@
 """As the leader, repeats one message just inside the time-out, and withholds its next step.
 
-``stall-view`` tests that a repeated message restarts no timer. The leader repeats it every
-``delay``, by default three quarters of the shorter time-out; ``StallView`` defines which message.
-An external protocol needs the feature ``leader``.
+This Byzantine behaviour tests that a repeated message restarts no follower's timer: a follower that
+takes the copies for progress never replaces the leader. The message is repeated every ``delay``, by
+default three quarters of the shorter time-out. An external protocol must report who leads (the
+feature ``leader``). ``Behaviour`` documents the upper-case class attributes.
 """
 
 from __future__ import annotations
@@ -20,21 +21,21 @@ from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class StallView(Behaviour):
-    """Stops at a step of a view that it leads, and sends only that message again every ``delay``,
-    until it hears of a later view. A follower that takes the copies for progress never times out.
+    """As the leader, stops at one message. It then sends only that message, again and again, until
+    it hears of a later view.
 
-    It stops at the first message of ``types``. Without them it stops, with probability ``chance``,
-    at each message of a type that it has never sent as a follower.
+    It stops at the first message whose type is in the option ``types``. Without that option, it may
+    stop at any message that only leaders send, each time with the probability ``chance``.
     """
 
     NAME = "stall-view"
     DEED = "stalled decisions on purpose"
     OPTIONS = ("types", "chance", "delay")
-    SAMPLING = Sampling(Drawn.NEVER)  # the strategy stale draws it
+    SAMPLING = Sampling(Drawn.NEVER)  # only the search strategy "stale" uses it
     READS_MESSAGES = False
     STOPPED_BY = (18,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
-    STEADY = True  # while it stalls, its alarm keeps the node from being idle
+    STEADY = True  # idle time may be skipped, since a stalling node's timer keeps it busy
     IDLE = "it led, but stopped at none of its messages"
 
     def __init__(self, attacker: Attacker) -> None:
@@ -45,7 +46,7 @@ class StallView(Behaviour):
         self._follower_types: Final[set[str]] = set()
         """The message types that the node has sent while it was not the leader."""
         self._repeated: list[Send | Broadcast] = []
-        """The sends of the step at which it has stopped; empty while it follows the protocol."""
+        """The sends that it repeats; empty while it follows the protocol."""
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Boot):
@@ -53,6 +54,7 @@ class StallView(Behaviour):
         return super().inbound(event)
 
     def hear(self, message: Message) -> None:
+        # ``slot()`` is (view, sequence). A message of a later view ends the stall.
         if self._repeated and message.slot()[0] > self._repeated[0].message.slot()[0]:
             self._repeated = []
 
@@ -73,6 +75,7 @@ class StallView(Behaviour):
         return [effect for effect in effects if effect not in withheld]
 
     def woken(self, now_us: int) -> list[Effect]:
+        """Repeat the message when the alarm fires, and set the alarm again."""
         return [*self._repeated, self.alarm(self._interval_us)] if self._repeated else []
 
     def _notes(self, message: Message) -> list[Effect]:
@@ -86,6 +89,6 @@ class StallView(Behaviour):
             return message.is_of(options.types)
         if message.fault_type in self._follower_types:
             return False
-        # A random choice makes this period unlike the last, so the simulator must not skip it.
+        # Random choices make the run irregular, so tell the simulator not to skip ahead.
         self.irregularities += 1
         return self.attacker.draws.chance(options.chance_ppm)

@@ -3,6 +3,9 @@
 A token is one of the chain's currencies. A party that is authorised for any token may send the
 transaction types that roles.csv lists for ``minter``; ``check_authority`` then limits it to its own
 tokens.
+
+Each transaction type is a ``Body`` with a handler below it. ``Body`` documents the upper-case class
+attributes, which classify a type and word it for reports.
 """
 
 from __future__ import annotations
@@ -35,7 +38,7 @@ class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
 def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
     """MINTER_AUTHORISE: let an exchange or dealer mint a token up to a total supply."""
     party = ctx.party(body.party)
-    if party is None or party.role not in ("vasp", "dealer"):
+    if party is None or party.role not in ("vasp", "dealer"):  # a "vasp" is an exchange
         raise Refused(E_ROLE, f"{body.party} is no exchange or dealer")
     if body.limit.asset not in ctx.genesis.currencies:
         raise Refused(E_TERMS, f"{body.limit.asset} is not a currency of this chain")

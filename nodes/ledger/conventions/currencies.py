@@ -22,7 +22,7 @@ import msgspec
 PKR: Final = "PKR"
 """The only currency of securities under rules version 1, and the currency of the presets."""
 USD: Final = "USD"
-"""The currency of the programme cap, against which all exchange rates are quoted."""
+"""The currency of the cap on issued debt. All exchange rates are quoted against it."""
 
 MAX_DECIMALS: Final = 6
 """The most decimal places of a token. One transaction can then still carry USD 2 billion."""
@@ -71,8 +71,8 @@ NO_DECIMALS: Final[Decimals] = MappingProxyType({})
 
 
 def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
-    """The plural unit of the commodity ``name``, such as "barrels". It is empty if ``name`` is, as
-    for a bond."""
+    """The plural unit of the commodity ``name``, such as "barrels". A bond has no such name, and
+    gets "". Without a stated ``unit``, a precious metal is counted in ounces."""
     if name and unit:
         return UNIT_PLURALS[unit]
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
@@ -91,8 +91,11 @@ def amount(
     unit: str = "",
     decimals: Decimals = NO_DECIMALS,
 ) -> str:
-    """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or a commodity's:
-    ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``."""
+    """Formats an amount: cash as ``1,000.00 PHP``, and a series as ``1,000.00 PHP of RTB-31``.
+
+    For a series, ``unit`` is the currency of its face value, or its commodity's unit. For a token,
+    ``decimals`` must have its decimal places.
+    """
     places = places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
     number = f"{whole:,}.{part:0{places}d}" if places else f"{whole:,}"

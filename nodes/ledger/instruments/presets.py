@@ -76,7 +76,8 @@ class Preset(msgspec.Struct, frozen=True, kw_only=True):
     denomination: int = 1
     """The usual denomination in minor units; under rules version 1, the only one allowed."""
     tenor: Literal["any", "years", "weeks", "none"] = "any"
-    """The unit of the tenor: whole years or weeks, unless there is a stub; or no maturity."""
+    """The unit of which the tenor must be a whole number, unless the series has a stub. "any"
+    allows any dates, and "none" means that there is no maturity."""
     backing: Literal["", "underlying", "metal"] = ""
     """The ``Series`` field that names the backing asset."""
     non_competitive: Ceiling | None = None
@@ -117,6 +118,8 @@ def conventions(series: Series) -> Conventions:
     stated = {
         name: value for name, value in overrides.items() if value not in (None, msgspec.UNSET)
     }
+    # ``Conventions`` has no tax. Two defaults depend on other terms: an auction that sets the
+    # coupon has one price for all, and a generic bond without a coupon rate is a zero-coupon bond.
     stated.pop("tax", None)
     if stated.get("bids") == "coupon":
         stated.setdefault("pricing", "uniform")

@@ -10,7 +10,8 @@ missing, that allotment lapses. These last two steps are in ``auction_outcome``.
 Bids are prices or yields, scaled by 10,000 (``_e4``). Each winner pays its own price or, in a
 uniform-price auction, the cut-off. If the auction sets the coupon, bids are rates: the cut-off rate
 becomes the coupon, and all pay par. Receipts contain what ``auction_report`` needs, so a report can
-be made from blocks alone.
+be made from blocks alone; ``note`` adds such data to the receipt. ``Body`` documents the upper-case
+attributes of the transaction classes.
 """
 
 from __future__ import annotations
@@ -64,7 +65,7 @@ from nodes.ledger.values.records import MAX_AMOUNT
 __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
 BIDDERS_BY_PROXY: Final = ("investor", "vasp")
-"""Roles for which a dealer may make a non-competitive bid; banks aren't among them."""
+"""The roles for which a dealer may bid non-competitively: investors and exchanges, but no banks."""
 MAX_PREMIUM_PRICE_E4: Final = 10_000_000
 """The highest price that a negative yield may give: ten times par."""
 
@@ -153,7 +154,7 @@ def take_bid(ctx: TxContext, body: Bid) -> None:
 
 
 def for_bids(ctx: TxContext, id_: str, *, sealed: bool) -> Auction:
-    """The auction ``id_``; E_STATE unless it exists and takes this kind of bid, sealed or open."""
+    """Return the auction ``id_``. Refuse unless it takes sealed or open bids as ``sealed`` says."""
     auction = ctx.get((AUCTION, id_))
     if auction is None:
         raise Refused(E_STATE, f"no auction {id_}")
@@ -227,12 +228,13 @@ def _check_non_competitive(ctx: TxContext, auction: Auction, investor: str, amou
     ceiling = non_competitive_ceiling(ctx.genesis, series_of(ctx, auction)).of(auction.target)
     if amount > ceiling:
         raise Refused(E_NCB_CAP, details.BID_CEILING.text(ceiling))
-    # An investor's second bid is accepted, but voids all of that investor's bids.
+    # Count the investor's bids. A second one is accepted here, but the allotment then voids all.
     key = (NON_COMPETITIVE, auction.id, investor)
     ctx.put(key, str(int(ctx.get(key) or "0") + 1))
 
 
 def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
+    """Refuse a bid unless it has the auction's kind of quote (price or rate), in a valid range."""
     series = series_of(ctx, auction)
     by_yield, quotes = auction_rules(series).by_yield, Quotes(series, auction)
     if (body.rate_e4 is not None) != auction.by_rate or (body.price_e4 is None) != auction.by_rate:

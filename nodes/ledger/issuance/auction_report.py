@@ -4,7 +4,7 @@ The columns up to ``cum_realised_final_pkr_m`` are those of the bid log that the
 Pakistan publishes, at its precision. Despite the suffix ``_pkr_m``, amounts are in millions of the
 series' own currency, with 3 decimals. Prices and yields have 4 (a price that follows from a yield
 may have 6). Running totals (``cum_``) sum exact amounts and are rounded for display only. The
-further columns say what the ledger did.
+remaining columns say what the ledger did. Integers with the suffix ``_e4`` are scaled by 10,000.
 
 The *realised* amount is a bid's cost without accrued interest, and the *final* one includes it.
 After the allotment, both cover only the allotted part, and are zero if it *lapsed* (could not
@@ -129,6 +129,9 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class _Bid(msgspec.Struct):
+    """The state of one bid so far. ``number`` is the ledger's number for it, and ``reference`` the
+    dealer's. A non-competitive bid has neither a price nor a rate."""
+
     number: int
     reference: int
     dealer: str
@@ -151,11 +154,13 @@ class _Auction:
 
     def __init__(self, facts: dict[str, str], places: int) -> None:
         self.facts = facts
+        """The data of the auction's receipts so far, other than those of bids, merged by key."""
         self.places = places
         self.status = "OPEN"
         self.bids: dict[int, _Bid] = {}
 
     def add(self, receipt: Receipt) -> None:
+        """Record a new bid, or the results of the auction's close, allotment or settlement."""
         data = dict(receipt.data)
         if receipt.type in _BIDS:
             price = data["price_e4"]
@@ -221,6 +226,7 @@ class _Auction:
 
 
 _BIDS: Final = ("BID", "BID_REVEAL")
+"""The transaction types that place a bid: an open one, or the disclosure of a sealed one."""
 _STATUS: Final = {
     "AUCTION_CLOSE": "CLOSED",
     "AUCTION_ALLOT": "ALLOTTED",
@@ -239,8 +245,8 @@ def bid_result(data: Mapping[str, str], number: int) -> int | str | None:
 def auction_reports(
     receipts: Iterable[Receipt], decimals: Mapping[str, int] | None = None
 ) -> list[AuctionReport]:
-    """Build a report for each auction in a chain's ordered receipts. ``decimals`` are the places
-    of the chain's tokens."""
+    """Build a report for each auction in a chain's ordered receipts. ``decimals`` maps each of the
+    chain's own currencies to its number of decimal places."""
     auctions: dict[str, _Auction] = {}
     for receipt in receipts:
         if receipt.code != OK:
@@ -278,7 +284,8 @@ def _rows(
     """Yield a row for each competitive bid, best first. ``facts`` are the receipts' data."""
     # ``ex_coupons`` counts the coupons after the settlement date that the buyers don't get.
     rules, ex_coupons = auction_rules(series), int(facts.get("ex_coupons", 0))
-    # Only receipts from rules version 3 on name the first coupon.
+    # Under version 3 of the ledger's rules and later, an auction fixes the buyers' first coupon
+    # when it opens. Its receipt then names that coupon, and ``ex_coupons`` follows from it.
     version = RULES_V3 if "first_coupon" in facts else RULES_V2
     if RuleSet(version).coupons_fixed_at_deal:
         past = sum(day <= settlement for day in bonds.coupon_dates(series))
@@ -286,6 +293,7 @@ def _rows(
     accrued_e4 = bonds.accrued_e4(series, settlement, ex_coupons)
 
     def price_of(quote_e4: int, *, is_rate: bool) -> Fraction:
+        """The price for a bid's quote. If the bids set the coupon rate, the price is par."""
         if is_rate and rules.by_yield:
             return bonds.price_at_yield_e4(series, settlement, quote_e4, ex_coupons, version)
         return Fraction(PER_100_E4 if is_rate else quote_e4)
@@ -307,8 +315,10 @@ def _rows(
             price_e4 = price_of(int(facts["cutoff_e4"]), is_rate=bid.rate_e4 is not None)
         realised = share_of_face(bid.sold, price_e4)
         accrued = share_of_face(bid.sold, accrued_e4)
+        # Before rules version 3, the ledger computed accrued interest only at settlement, so that
+        # it can differ from the figure above. Show what was really paid.
         if bid.outcome == "SETTLED" and abs(bid.paid - realised - accrued) >= 1:
-            accrued = bid.paid - realised  # rules versions 1 and 2 compute interest at settlement
+            accrued = bid.paid - realised
         running += bid.amount
         cum_realised += realised
         cum_accrued += accrued
@@ -336,7 +346,7 @@ def _rows(
 
 
 def _ranked(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
-    """Competitive bids with their prices or rates, best first."""
+    """Return the competitive bids with their quotes: lowest rate, or highest price, first."""
     ranked = []
     for bid in bids:
         if bid.rate_e4 is not None:

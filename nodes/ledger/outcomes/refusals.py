@@ -26,16 +26,20 @@ from nodes.ledger.values.role_refusals import (
 from nodes.ledger.versions import RULES_V8
 
 Refusal: TypeAlias = details.Detail | Problem | Referenced | RoleRefusal
-"""A decoded detail: a message template with its values, an error in a security's terms, the first
-result of a transaction that was sent again, or a wrong role."""
+"""A decoded detail. It is a message template with its values (``Detail``), an error in a security's
+terms (``Problem``), the original result of a resubmitted transaction (``Referenced``), or a sender
+or co-signer with the wrong role (``RoleRefusal``)."""
 
 
 def decode_refusal(detail: str, type_name: str = "", body: Body | None = None) -> Refusal | None:
-    """The value behind a receipt's detail; None for plain text. Refusals about roles need the
-    transaction's type, and those about terms its body."""
+    """Decode a receipt's detail; None if it has no structured form.
+
+    Refusals about roles and about terms are found by generating all that the transaction could get,
+    and comparing their texts. The former need its ``type_name``, and the latter its ``body``.
+    """
     if isinstance(body, SeriesDefine):
         series = from_body(body)
-        # Rules version 9 words a commodity's problems differently, so try version 8's too.
+        # A commodity's problems were worded differently up to version 8 of the ledger's rules.
         for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
             if problem.detail == detail:
                 return problem
@@ -50,8 +54,8 @@ def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
         refusals.append(WrongSender(role, transaction))
         if transaction == "PARTY_REGISTER":
             refusals.extend(WrongRegistration(role, new_role) for new_role in get_args(Role))
-    # Only the role table's co-signers count: "dealer must co-sign" can also mean a party whose id
-    # happens to be "dealer".
+    # Take co-signers only from the table of permissions (``ROWS``). For other transactions, "dealer
+    # must co-sign" names a party whose id happens to be "dealer", and not the role.
     for row in ROWS:
         if row.transaction == transaction and row.co_signers in get_args(Role):
             refusals.append(NoCosigner(row.co_signers))

@@ -1,7 +1,8 @@
 """Derives a scenario's weekend from the countries and markets in ``genesis.calendar``.
 
-A day is closed if any of the calendars is closed. A ledger has one weekend, so where a country
-changed its own, the days that are closed throughout form the weekend, and the rest become holidays.
+A day is closed if any of the calendars is closed. A ledger has one fixed weekend, but a country may
+have changed its own, say from Friday and Saturday to Saturday and Sunday. Then only Saturday, which
+was always closed, is the ledger's weekend. The closed Fridays and Sundays become holidays.
 """
 
 from __future__ import annotations
@@ -34,7 +35,8 @@ class Weekends:
     def __init__(self, document: dict[str, Any]) -> None:
         self._genesis: Final = document.get("genesis", {})
         self._follows_calendar: Final = Meanings.of(document).calendar_weekend
-        self._found: Final[list[ClosedDays]] = []
+        """False for files before ``schema = 3``, whose weekend doesn't depend on the calendars."""
+        self._closures: Final[list[ClosedDays]] = []
 
     def add(
         self, closures: ClosedDays, summary: FileSummary, or_market: Callable[[], str] = lambda: ""
@@ -45,7 +47,7 @@ class Weekends:
         """
         if "weekend" in self._genesis:
             return
-        self._found.append(closures)
+        self._closures.append(closures)
         if closures == ClosedDays():
             return
         text = f"its weekend is {show_days(closures.weekend)}{_changes(closures)}"
@@ -61,19 +63,19 @@ class Weekends:
     def apply(self) -> str:
         """Write the weekend and the further closed dates into the genesis, whose calendar must be a
         list of dates. Return a warning if the calendars disagree; otherwise an empty string."""
-        if not self._follows_calendar or not self._found:
+        if not self._follows_calendar or not self._closures:
             return ""
-        weekend = tuple(sorted({day for closures in self._found for day in closures.weekend}))
+        weekend = tuple(sorted({day for closures in self._closures for day in closures.weekend}))
         dated = {
             day
-            for closures in self._found
+            for closures in self._closures
             for day in closures.holidays
             if day.weekday() not in weekend
         }
         self._genesis["calendar"] += sorted(dated)
         if weekend != USUAL_WEEKEND:
             self._genesis["weekend"] = [WEEKDAYS[day] for day in weekend]
-        if all(closures.weekend == weekend for closures in self._found):
+        if all(closures.weekend == weekend for closures in self._closures):
             return ""
         return (
             "genesis.calendar: the calendars have different weekends, so the market closes on "
@@ -82,7 +84,7 @@ class Weekends:
 
 
 def _changes(closures: ClosedDays) -> str:
-    """The end of a sentence about the days that belong to a weekend only for some time."""
+    """Describe the weekdays that were weekend only for a time: ", with Friday from … to …"."""
     by_weekday: dict[int, list[date]] = {}
     for day in sorted(closures.holidays):
         by_weekday.setdefault(day.weekday(), []).append(day)

@@ -29,8 +29,11 @@ class LoadRequest(msgspec.Struct, frozen=True):
     settings: tuple[Setting, ...]
     folder: Path
     report: Report | None
+    """Receives warnings, and a summary of each data file."""
     is_stored: bool
+    """Whether the file is a past run's copy, which must open even if a new run would be refused."""
     runs_to_end: bool
+    """Whether the caller will simulate the whole duration, which must then not be too long."""
 
 
 class Read(msgspec.Struct, frozen=True):
@@ -39,6 +42,7 @@ class Read(msgspec.Struct, frozen=True):
     request: LoadRequest
     source: Source
     by_hand: HandChanges
+    """The changes made by options such as ``--validators`` and ``--fault``."""
     lost_cities: tuple[str, ...]
     """The warnings about overrides that discarded the validators' cities."""
     errors: tuple[ScenarioError, ...]
@@ -60,8 +64,8 @@ class Read(msgspec.Struct, frozen=True):
 
 
 def read_file(request: LoadRequest) -> Read:
-    """Parse a file and apply its overrides. Raises ``ScenarioErrors`` if the text, a base or a
-    fault's line can't be parsed."""
+    """Parse a file and apply its overrides. Raises ``ScenarioErrors`` if the text, a base, or a
+    fault in one-line notation can't be parsed."""
     source = Source(request.text, request.name, request.folder)
     document = source.document
     by_hand = HandChanges(document)
@@ -71,7 +75,7 @@ def read_file(request: LoadRequest) -> Read:
         lost_cities += lost_city_warnings(document, setting)
         if not by_hand.apply(setting):
             errors += apply(document, [setting])
-        # The next override may name a part of what this one gave in its short form.
+        # Expand at once, so that ``validators=7`` can be followed by ``validators[0].city=...``.
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
     by_hand.read_fault_lines()

@@ -1,7 +1,8 @@
-"""Warns of options of Byzantine faults that don't do what they seem to.
+"""Warns, while a scenario loads, of options of Byzantine faults that don't do what they seem to.
 
-Such a fault names a *behaviour*, the way in which a node misbehaves, and each behaviour reads only
-some of the fault's options.
+Such a fault names a *behaviour*, the way in which a node misbehaves, such as ``censor``. All
+behaviours share one set of options, but each reads only some of them. The options ``clients`` and
+``transactions`` select the requests to attack, by sender and by type.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ def behaviour_warnings(scenario: Scenario) -> Iterator[str]:
     """Warn of options that a behaviour ignores, and of ``clients`` and ``transactions`` lists that
     read as if a request had to match both, although one is enough."""
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
-        # A scenario that a run has saved spells out all options, so defaults don't count.
+        # A saved scenario spells out all options, so an option at its default isn't "given".
         ignored = [name for name in fault.given_options() if name not in fault.traits.OPTIONS]
         for name in ignored:
             yield f"{path}.{name}: {_ignored(fault, name, declared(scenario))}"
@@ -35,7 +36,8 @@ def behaviour_warnings(scenario: Scenario) -> Iterator[str]:
 
 
 def _has_alternatives(fault: ByzantineFault) -> bool:
-    """Whether both lists are given, and a transaction needs to match only one of them."""
+    """Whether the fault gives both ``clients`` and ``transactions``, and attacks a transaction that
+    matches only one of the two lists."""
     if not (fault.clients and fault.transactions):
         return False
     # Try a listed transaction type from a party that isn't listed.

@@ -62,8 +62,8 @@ _Gaps = Iterator[tuple[str, list[date]]]
 
 
 def warn_of_calendar_gaps(scenario: Scenario, summaries: Iterable[FileSummary]) -> None:
-    """Add a warning for each gap to the loader's report (summary) on each named calendar, unless
-    the scenario already closes on those days."""
+    """Add a warning for each gap of each named calendar that the scenario uses. ``summaries`` are
+    the loader's reports on its data sources, calendars included, and collect the warnings."""
     for summary in summaries:
         if is_country_or_market(summary.file):
             genesis = merged(scenario)
@@ -74,6 +74,11 @@ def warn_of_calendar_gaps(scenario: Scenario, summaries: Iterable[FileSummary]) 
 
 
 def _exchange_holidays(code: str, closed: ClosedDays, first: date) -> _Gaps:
+    """Find the holidays of the country's exchange on which the scenario stays open.
+
+    Here and below, ``code`` names the country or market, ``closed`` holds the days on which the
+    scenario closes, and ``first`` is its first business day.
+    """
     from scenarios.files.calendars.bank_holidays import whole_days
 
     names = whole_days(_calendar(_EXCHANGES[code], first)) if code in _EXCHANGES else {}

@@ -1,10 +1,13 @@
-"""Rewrites the amounts, quantities and prices that a user typed into the loader's plain notation.
+"""Rewrites the amounts, quantities and prices in a scenario file into the loader's plain notation.
 
-It works on the *document*, the scenario's parsed TOML, in which a *path* such as
-``workload[0].target`` names a value. A *series* is a bond or commodity, and a *token* a currency
-that the scenario defines. A face value in major units, like ``"1000.00 RTB-31"`` or
-``"1000 PHP RTB-31"``, becomes minor units of the series, whose currency must match. A token's
-``"1.63 USDC"`` also becomes minor units: ``"163 USDC"``.
+Users may write amounts in several ways, but the ledger counts integer *minor units*, such as cents.
+A *series* is a bond or commodity, and a *token* is a currency that the scenario defines:
+
+    "1000.00 RTB-31" or "1000 PHP RTB-31"  ->  "100000 RTB-31"   (a face value of the series RTB-31)
+    "1.63 USDC"                            ->  "163 USDC"        (a token with two decimals)
+
+The *document* is the scenario's parsed TOML, and a *path* such as ``workload[0].target`` names a
+value in it. Values that were imported from data files are in plain notation already.
 """
 
 from __future__ import annotations
@@ -42,7 +45,8 @@ from scenarios.verbs.spec import VerbError
 from scenarios.verbs.table import VERBS
 
 _NAMING_SERIES: Final = ("series", "issue", "amount", "quantity")
-"""The fields whose last word names the series to which a price beside or below them applies."""
+"""The fields that may tell which series a table is about. The series is the last word of their
+value, as in ``amount = "50 GOLD"``."""
 
 
 class AmountNotation:
@@ -60,17 +64,18 @@ class AmountNotation:
         ``genesis.balances`` are the user's; the rest came from a file of participants."""
         self._typed_balances: Final = typed_balances
         self.doubts: Final[dict[str, str]] = {}
-        """Path -> why the amount that was typed there misleads."""
+        """Path -> a warning that the amount there may not mean what its author intended."""
         self._imported_rows: Final = imported_rows
         self._amounts: Final = amounts_of(document)
         self._minor_codes: Final = minor_codes(document.get("genesis"))
+        """The ISO currency codes that this scenario must write in whole minor units."""
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
         self._places: Final = series_places
         self._faces: Final[dict[tuple[str, str], tuple[str, str]]] = {}
         """(series, stated currency) -> the path and text of the first face value with that pair."""
-        self._points: Final[dict[str, tuple[str, str, str]]] = {}
-        """Series -> the path, text and value of its first amount like "10.00 RTB-31"."""
+        self._decimal_amounts: Final[dict[str, tuple[str, str, str]]] = {}
+        """Series -> (path, text, plain notation) of its first amount with a decimal point."""
 
     def plain_money(self, typed: str, path: str) -> str:
         """An amount of a currency, token or series, in the notation that ``parse_amount`` reads."""
@@ -79,11 +84,12 @@ class AmountNotation:
             amount, currency = face
             self._faces.setdefault((amount.asset, currency), (path, value))
             return show_amount(amount)
-        # A series that is named like a currency is left out: ``from_minor`` has converted those.
+        # An amount like "10.00 RTB-31". If the series has a currency's name, it is converted
+        # elsewhere.
         if (series := asset_if_decimal(value)) in self._places and series not in CURRENCIES:
             major = self._amounts.amount(value)
             if value == typed:
-                self._points.setdefault(major.asset, (path, value, show_amount(major)))
+                self._decimal_amounts.setdefault(major.asset, (path, value, show_amount(major)))
             return show_amount(major)
         return as_loaded(value, self._tokens)
 
@@ -114,8 +120,8 @@ class AmountNotation:
                     yield ScenarioError(f"{path}.{key}", str(error))
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
-        """Report the face values that are not in the currency of a known series."""
-        if not self._faces or not whole(scenario.genesis):
+        """Report each face value whose series is unknown, or has another currency than stated."""
+        if not self._faces or not whole(scenario.genesis):  # skip a genesis that failed to parse
             return
         units = RawGenesis(self._document).series_units()
         for (series, _), (path, text) in self._faces.items():
@@ -126,10 +132,10 @@ class AmountNotation:
                 yield ScenarioError(path, str(error))
 
     def warnings(self) -> Iterator[str]:
-        """Describe the typed face values that earlier releases read in another unit."""
-        if Meanings.of(self._document).strict_units:  # release 0.4.0 could not load such a file
+        """Warn of amounts like "10.00 RTB-31", which releases up to 0.4.0 read as minor units."""
+        if Meanings.of(self._document).strict_units:  # the file was written for a later release
             return
-        for series, (path, text, minor) in self._points.items():
+        for series, (path, text, minor) in self._decimal_amounts.items():
             if self._places[series] and not path.startswith(self._imported_rows):
                 yield (
                     f'{path}: "{text}" is in major units, but releases up to 0.4.0 read minor '
@@ -146,7 +152,8 @@ class AmountNotation:
         return Decimal(words[0])
 
     def _commodity_at(self, path: str) -> str:
-        """The commodity that a table around the value at ``path`` names; empty if there is none."""
+        """The commodity to which the value at ``path`` refers; "" if there is none. It is looked up
+        in the value's own key, and in the tables that enclose the value."""
         names = [path.rpartition(".")[2]]  # the keys of ``prices`` are series
         table: Any = self._document
         for key in re.findall(r"[^.\[\]]+", path):
@@ -183,8 +190,11 @@ class AmountNotation:
 
     @cached_property
     def _literal_bodies(self) -> tuple[str, ...]:
-        """The paths of the scripted transactions in which "50 oz" stays an asset called oz. Version
-        1 of the ledger's rules ignores that word, and a step may state a wrong asset on purpose."""
+        """The paths of the scripted transactions in which "50 oz" must not get a commodity added.
+
+        These are all of them under version 1 of the ledger's rules, which ignores the asset's name.
+        Otherwise they are the ones that name a wrong asset on purpose, to test its refusal.
+        """
         is_ignored = has_first_rules(self._document.get("genesis"))
         return tuple(
             f"{path}.body"

@@ -1,9 +1,9 @@
 """``market``: random transactions of every kind, some of which narrowly break a rule.
 
-This workload is a fuzzer for the ledger. ``features`` lists its generators, one for each kind of
-deal, such as auctions. Each writes its transactions through a cursor (``cycle.Cycle``) into the
-rounds of a ``plan.Plan``. Planning executes nothing and predicts no result: the checks of the run
-judge what the ledger does.
+This workload is a fuzzer for the ledger. A *deal* is a sequence of related transactions, such as an
+auction from its opening to its settlement. Each *feature* is a generator for one kind of deal.
+The generators write their transactions into the *rounds* of a ``Plan``, which are four points in
+time on each business day. They predict no results: the run's checks judge what the ledger does.
 
 A *trader* is a verified dealer (a bank), licensed exchange or investor with an account, and a
 *custodian* is a dealer or an exchange with one. Series, accounts, clients and cash are created as
@@ -69,14 +69,16 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
             yield from (draft.submission(plan.time_us(number), context) for draft in drafts)
 
     def rules_needed(self) -> int:
-        # The feature "limits" doesn't raise the version. Files that name it thus keep the
-        # version, and so the chain id, that they were run with.
+        """The lowest version of the ledger's rules that supports the named features."""
+        # The feature "limits" is left out on purpose. The version is part of the chain's id, which
+        # must not change for existing files that name that feature.
+        # ``whole`` is false for a value that failed to parse.
         if whole(self.features) and {"halts", "shortfalls"}.intersection(self.features):
             return max(RuleSet.halts.since, RuleSet.vault_reports.since)
         return super().rules_needed()
 
     def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
-        return True  # It may draw a fixing of any commodity on any day.
+        return True  # This workload may publish the price of any commodity on any day.
 
     def plan(self, context: Context) -> Plan:
         """Generate the workload's random holidays and transactions."""
@@ -110,10 +112,13 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
 
 def participants_of(context: Context) -> Participants:
-    """The parties that the workload may use: all except attackers and senders of evidence."""
+    """The parties that the workload may use: all except attackers, and those that submit evidence
+    against validators."""
     others = context.workloads
     accusers = {other.from_ for other in others if isinstance(other, EvidenceDesk)}
-    # A party that signs in a script must keep its key. A second market leaves all keys alone.
+    # This workload may replace parties' keys, which would invalidate the transactions of other
+    # workloads. So ``signers`` keep theirs: the parties that sign in a script or, if an earlier
+    # ``market`` workload exists, all parties.
     scripts = [other for other in others if isinstance(other, Script) and whole(other)]
     signers = {id_ for s in scripts for step in s.steps for id_ in (step.from_, *step.cosigners)}
     if any(isinstance(other, Market) for other in others[: context.index]):

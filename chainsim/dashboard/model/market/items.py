@@ -1,8 +1,8 @@
 """Builds the *items* of the dashboard's market view: the entries of its lists.
 
-An item stands for rows of the run's table of settlements, each a ``Movement`` of value, or for a
-*step* (a planned transaction) that moves no value, such as a bid. The many rows of one coupon or
-sale form a single item.
+The run's table of settlements has a row (``Movement``) for each planned or owed transfer of value.
+An item stands for one such row, or for the many rows of one coupon payment or one sale of debt. It
+may also stand for a *step* (a planned transaction) that moves no value, such as a bid.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ class Item(NamedTuple):
     asset: str = ""
     value: Sum = Sum()
     worth: int = 0
-    """The value in the home currency if it has a rate; it only orders items."""
+    """The value in the chain's main currency, if there is an exchange rate; used for sorting."""
     is_under_way: bool = False
-    """Whether the item's planned time has come, but it has not waited longer than is normal."""
+    """Whether the item is due, but has so far waited no longer than settling normally takes."""
 
     @property
     def is_overdue(self) -> bool:
@@ -44,7 +44,7 @@ class Item(NamedTuple):
 
     @property
     def is_routine(self) -> bool:
-        """Whether the item is listed only if it waits."""
+        """Whether the item is routine, so that the dashboard lists it only while it is delayed."""
         step = self.step
         if step and step.plan and step.plan.is_move and not step.code:
             # An investor's change of custodian plans more transfers than it needs. Most find
@@ -56,10 +56,11 @@ class Item(NamedTuple):
 def of_rows(
     rows: Iterable[Movement], steps: Mapping[int, RequestRow], valuation: Valuation
 ) -> Iterator[Item]:
-    """Yields the items of the rows that are due, or will be."""
+    """Yields the items for the rows that are due or were, and for planned ones that will be.
+    ``steps`` has the request of each step, by its position in the plan."""
     groups: dict[object, list[Movement]] = defaultdict(list)
     for number, row in enumerate(rows):
-        # `COLUMN_OF` has the outcomes that the summary counts, such as on time or failed.
+        # ``COLUMN_OF`` contains the outcomes that count as settlements, such as on time or failed.
         if row.outcome in COLUMN_OF or (_is_ahead(row) and row.plan.step is not None):
             subject = row.kind, row.series, row.reference, row.outcome, row.ending
             groups[subject if row.kind in COLLECTIVE else number].append(row)
@@ -68,7 +69,7 @@ def of_rows(
         step = None if first.plan.step is None else steps.get(first.plan.step)
         planned_us = step.due_us if step and first.plan.at_us is None else first.plan.at_us
         ended_us = first.ended_us
-        # A settlement can end without a time of its own. Its step's time then stands in.
+        # If the row has ended but records no time for that, use the time of its step.
         if ended_us is None and first.ending and not _is_ahead(first):
             ended_us = (step.executed_us if step else None) or planned_us or 0
         value = Sum.of([row.value(account) for row in group for account in row.amounts])
@@ -85,12 +86,12 @@ def of_steps(steps: Mapping[int, RequestRow], listed: Iterable[Item]) -> Iterato
 
 
 def by_asset(items: Iterable[Item]) -> dict[str, Sum]:
-    """The value of some items in each asset. An exchange counts in both its currencies."""
+    """The value of some items in each asset. A currency exchange counts in both currencies."""
     sums: dict[str, Sum] = defaultdict(Sum)
     for item in items:
         sums[item.asset] += item.value
         for row in item.rows:
-            # Goods that are their own unit are a currency, so the trade is an exchange.
+            # In a currency exchange the goods are cash, which is measured in its own currency.
             if row.kind == "trade" and row.goods.unit == row.series:
                 sums[row.series] += Sum.of(list(row.goods.quantities.values()))
     return sums

@@ -1,10 +1,12 @@
-"""Adds transactions that no ordinary market sends: many variants of one step, proofs against
-validators, and floods that fill the ledger's fixed limits.
+"""Draws extreme transactions, with which the random search tests the limits of the ledger.
 
-``disorder`` merges them into the plan of a ``market`` workload, which is a list of rounds of
-unsigned transactions (``Draft``). They have their own random streams and times, so the rest of a
-run is drawn the same without them. Among the participants, ``sbp`` is the central bank, ``mof`` the
-ministry of finance, and a "dealer" a bank.
+They are copies of a transaction with fields changed at random (*variants*), accusations against
+validators, and floods that fill the ledger's fixed limits. They are added to the ``Plan`` of a
+``market`` workload, which is a list of *rounds* (points in time) of unsigned transactions
+(``Draft``s). They use random streams of their own, so they don't change the rest of a seed's run.
+
+Among the participants, ``sbp`` is the central bank, ``mof`` the ministry of finance, and a "dealer"
+is a bank.
 """
 
 from __future__ import annotations
@@ -32,9 +34,10 @@ Steps: TypeAlias = Iterator[tuple[int, Draft]]
 """Transactions with the numbers of their rounds."""
 
 VARIANT_ODDS: Final = 10
-"""One run in this many sends variants of all the steps of a given transaction type."""
+"""Each transaction type gets variants in one run out of this many."""
 FLOOD_ODDS: Final = 30
-"""One run in this many fills the supply of a currency, and likewise a series' list of tax rates."""
+"""One run in this many exceeds the maximum supply of a currency. The same odds apply to exceeding
+the maximum number of individual tax rates."""
 QUEUE_FLOOD_ODDS: Final = 100
 """One run in this many fills the queue of payments, which takes as long as a dozen other runs."""
 
@@ -63,7 +66,8 @@ def extremes(plan: Plan, protocol: Declaration) -> list[Submission]:
 
 
 def _variants(plan: Plan, stream: Stream) -> Steps:
-    """Precede the steps of a few types by as many variants as they have fields, at any depth."""
+    """Pick a few transaction types. For each planned transaction of these types, yield as many
+    variants as it has fields, nested ones included."""
     types = [cls for cls in tx.TYPES if not stream.below(VARIANT_ODDS)]
     steps = [
         (number, draft)
@@ -81,19 +85,19 @@ def _variants(plan: Plan, stream: Stream) -> Steps:
     for number, draft in steps:
         for _ in range(size_of(struct_type(type(draft.body)))):
             body = draft.body
-            # Otherwise, one accepted definition would make all later ones duplicates.
+            # Give each variant its own id, or all after the first accepted one would be duplicates.
             if isinstance(body, tx.SeriesDefine):
                 body = replace(body, id=f"V{stream.bits(30)}", isin="")
             variant = Draft(draft.sender, fields.varied(body), draft.cosigners)
-            # One variant in eight also states, as its ``units``, two random assets.
+            # One variant in eight also claims that its amounts are in two random assets.
             if not stream.below(8):
                 variant = replace(variant, units=tuple(stream.sample(units, 2)))
             yield number, variant
 
 
 def _lowest_prices(plan: Plan, stream: Stream) -> Steps:
-    """Add a bid at the lowest price to each auction, and try a cut-off below it. The bid has an
-    extreme yield or none, and changes no allotment."""
+    """Add to each auction a bid at the lowest possible price, which tests the yield calculation
+    but wins nothing. Also try to close the auction at a negative cut-off, which must be refused."""
     auctions = set[str]()
     for number, drafts in enumerate(plan.rounds):
         for draft in drafts:
@@ -119,7 +123,7 @@ def _full_supply(plan: Plan, stream: Stream) -> Steps:
 
 
 def _full_tax_list(plan: Plan, stream: Stream) -> Steps:
-    """Give more holders of a taxed series a rate of their own than the series can list."""
+    """Set individual tax rates for more holders than one series can store."""
     people = plan.participants
     taxed = [(0, series.id) for series in plan.genesis.series if series.tax]
     for number, drafts in enumerate(plan.rounds):
@@ -137,25 +141,25 @@ def _full_tax_list(plan: Plan, stream: Stream) -> Steps:
 
 
 def _full_queue(plan: Plan, stream: Stream) -> Steps:
-    """Queue unfunded payments beyond each limit: that of a party, of one bank's customers, of all
-    customers, and of the whole queue."""
+    """Overfill the queue of payments that wait for funds. Each of its limits is exceeded: that for
+    one party, for one bank's customers, for all customers, and for the whole queue."""
     banks, limit = plan.participants.trading("dealer"), queue_rules.MAX_WAITING_PER_PARTY
     if len(banks) < 3 or not plan.genesis.rules.queue_shares:
         return
     number, banks = stream.below(len(plan.rounds)), stream.sample(banks, 3)
-    # ``places`` counts places in the queue. Each payer is (party, account, number of payments).
+    # Each payer is (party, account, number of payments).
     of_one_bank, of_all_banks = queue_rules.MAX_WAITING_PER_CUSTODIAN, queue_rules.OPEN_TO_CUSTOMERS
     payers: list[tuple[str, str, int]] = []
-    for bank, places in ((banks[0], of_one_bank), (banks[1], of_all_banks - of_one_bank)):
-        # The last customer has all its own places left, but finds none.
-        # The others each send one payment more than a party may have waiting.
-        for count in (*[limit + 1] * (places // limit), 1):
+    for bank, slots in ((banks[0], of_one_bank), (banks[1], of_all_banks - of_one_bank)):
+        # Each customer sends one payment more than a party may queue, until the slots are used up.
+        # A last customer then sends a single payment, which only the shared limit can refuse.
+        for count in (*[limit + 1] * (slots // limit), 1):
             customer = f"payer-{len(payers)}"
             account = tx.AccountOpen(id=f"{customer}/cash", owner=customer)
             yield number, _registration(plan, bank.id, customer)
             yield number, Draft(bank.id, account)
             payers.append((customer, account.id, count))
-    # Two banks take the places that are reserved for firms.
+    # Two banks fill the slots that customers may not use, and the third finds the queue full.
     payers += [
         (bank.id, bank.cash, count) for bank, count in zip(banks, (limit, limit, 1), strict=True)
     ]

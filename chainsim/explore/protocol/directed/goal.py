@@ -1,12 +1,13 @@
-"""The goal of a *directed run*: hide the first decision, and let another node decide a different
-value.
+"""The goal of a *directed run*, which steers a user's consensus protocol towards a fork.
 
-The *incumbent* is the decided value, or until then the one that honest nodes supported last. Any
-other undecided value is a *rival*. Values are clients' requests (*tokens*), and a ``ValueSet`` is a
-bit mask of them.
+A ``Driver`` chooses which messages are delivered. It lets one honest node decide a value at a log
+index, hides that decision, and tries to make another honest node decide a different value. The
+attempt has failed once a second honest node decides the same value.
 
-A run is lost once a second honest node decides the incumbent. Trying each delivery on a copy of its
-receiver (a *trial*) would avoid that, but costs more runs than it saves.
+The *incumbent* is the value that was decided first or, until then, the one that honest nodes
+supported last. Any other undecided value is a *rival*. Values are clients' requests, known by short
+strings (*tokens*), and a ``ValueSet`` is a bit mask of them. A ``Statement`` is the meaning of a
+message, such as "prepare A at index 1".
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ class Goal:
 
     @property
     def is_over(self) -> bool:
-        """Whether the run has ended, or a second honest node has decided ``index`` alike."""
+        """Whether the run has ended, or a second honest node has decided at ``index``."""
         kernel = self._driver.kernel
         if self._driver.has_ended:
             return True
@@ -88,14 +89,16 @@ class Goal:
         values = self._driver.values_of(message)
         if not values & self.incumbent:
             return False
-        # A rival's child block may contain the incumbent's token, since a mempool still offers it.
+        # In a chained protocol, a block on top of a rival may contain the incumbent's request,
+        # which is still in the mempool. A message about that block supports the rival.
         for statement in self._driver.statements:
             if statement.values & values & ~self._settled and self.is_for_rival(statement):
                 return False
         return True
 
     def is_repeated_by(self, trial: Trial) -> bool:
-        """Whether the copy in a trial has decided the same as the first decider."""
+        """Whether a trial repeats the first decision. A *trial* delivers a message to a copy of its
+        receiver, to see what that would do."""
         if self.first_decider is None:
             return False
         for decision in trial.decisions:

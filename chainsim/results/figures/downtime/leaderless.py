@@ -1,11 +1,13 @@
-"""The expected yearly time in which a quorum is up but no leader is, or in which all leaders are.
+"""Computes expected hours per year for a network in which only some validators may lead.
 
-A *leader* here is any validator that may lead. ``halt`` is the number of failed validators that
-loses the quorum, and ``units`` are the validators, cities and owners that can fail (see ``model``).
+Such a network also stops if all its *leaders* (``consensus.leaders``) are down, although a quorum
+is up. The hours follow from failure and repair rates, without simulation. ``units`` are the
+validators, cities and owners that can fail, and an ``Outage`` stops some validators together.
+``halt`` is the number of failed validators at which the quorum is lost.
 
-A quorum without a leader is possible only if ``consensus.leaders`` lists fewer than ``halt``
-validators. Such states are split into cases that don't overlap, by the first outage that stops each
-leader. In each case, the other validators must still be a quorum.
+``cases`` splits the calculation by which cities with standby sites are down, so that the outages
+within a case are independent. Probabilities are complex numbers, whose imaginary part carries a
+failure rate (see ``model``); only the real part is used here.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ def leaderless_hours(
 ) -> float:
     """The expected yearly time in which all ``leaders`` are down, but fewer than ``halt`` of the
     validators ``ids``."""
-    if len(leaders) >= halt:
+    if len(leaders) >= halt:  # losing all leaders then loses the quorum too
         return 0.0
     share = 0.0
     for case in cases(units, standbys):
@@ -59,8 +61,11 @@ def fully_led_hours(
 def _ways_to_stop(
     leaders: Sequence[str], probability: float, down: frozenset[str], undecided: Sequence[Outage]
 ) -> Iterator[tuple[float, frozenset[str], Sequence[Outage]]]:
-    """Yield the cases in which all ``leaders`` are down: each with its probability, the validators
-    that are then known to be down, and the outages about which it says nothing."""
+    """Yield disjoint ways for all ``leaders`` to be down, by the first outage that stops each.
+
+    Each is (its probability, the validators known to be down, the outages that may or may not also
+    occur). The arguments of the same names describe what is assumed so far.
+    """
     leader = next((id_ for id_ in leaders if id_ not in down), None)
     if leader is None:
         yield probability, down, undecided
@@ -76,7 +81,8 @@ def _ways_to_stop(
 def _keeps_quorum(
     ids: Sequence[str], down: frozenset[str], undecided: Sequence[Outage], halt: int
 ) -> float:
-    """The probability that a quorum is up, given that the validators ``down`` are not."""
+    """The probability that a quorum is up, if the validators ``down`` have failed and each of the
+    ``undecided`` outages may occur as well."""
     outages = []
     for outage in undecided:
         if stopped := tuple(id_ for id_ in outage.validators if id_ not in down):

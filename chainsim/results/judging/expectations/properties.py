@@ -1,8 +1,11 @@
-"""Judges the expectations that rest on the run's checks: safety, liveness, culprits and events.
+"""Compares a run's checks with its scenario's ``[expect]``: safety, liveness, culprits and events.
 
-*Culprits* are validators whose misbehaviour was proven. ``expect.sometimes`` names events that must
-occur at least once. Each function yields verdicts as ``ExpectationLine``s. ``unless_early``
-withholds the verdict on a miss while the rest of the run could still meet it.
+Each function yields ``ExpectationLine``s, which say what was expected, what happened, and what the
+verdict covers. A check has *judged* if the run gave it something to test. *Culprits* are validators
+whose misbehaviour was proven. ``expect.sometimes`` names events that must occur at least once.
+
+A run may be judged before all its planned actions have happened (``facts.ahead``). An expectation
+that is unmet may then still come true, so ``unless_early`` marks it as not yet due, not as failed.
 """
 
 from __future__ import annotations
@@ -32,11 +35,11 @@ def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Judges ``expect.liveness``. If the checks have no verdict on it, there is a line only if the
-    scenario asks for more than the default."""
+    """Judges ``expect.liveness``. If the checks reached no verdict, the default "recovers" yields
+    no line, unless the scenario also sets a time limit (``within``)."""
     expect, wanted = scenario.expect, str(scenario.expect.liveness)
     checks = [check for check in facts.checks if check.kind == "liveness"]
-    # The other liveness checks don't show that requests are served.
+    # Only the check named "liveness" shows that requests are served; those of its kind may not.
     progress = [check for check in checks if check.name == "liveness"] or checks
     judged = facts.stalled or any(check.judged for check in progress)
     got = "stalls" if facts.stalled else "recovers" if judged else "not judged"
@@ -71,8 +74,8 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Compares the validators against which the run has evidence with the expected ones."""
     if scenario.expect.culprits is not None:
         wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
-        # Older scenarios don't list the culprits that only the inquiry into a fork finds. So those
-        # count only if the lists differ without them.
+        # The analysis of a fork may prove further culprits, which older scenarios don't list. So
+        # these are added only if the expectation isn't met without them.
         if got != wanted:
             got = sorted(all_culprits(facts.culprits, facts.fork))
         covered = "only misbehaviour that signed messages prove"
@@ -83,8 +86,11 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def failed_invariants(scenario: Scenario, _facts: Facts) -> Iterator[ExpectationLine]:
-    """Yields a line without a verdict for each invariant that failed in the test that saved this
-    scenario. The code may have been repaired since, which only that test can tell."""
+    """Yields a line without a verdict for each entry of ``expect.failed_invariants``.
+
+    A user's Python test saves its scenario when one of its invariants fails. The invariant is code
+    in that test, so a run of the scenario alone can't tell whether it still fails.
+    """
     for failure in scenario.expect.failed_invariants or ():
         yield ExpectationLine(
             name="always",
@@ -101,8 +107,8 @@ def _names(names: Sequence[str]) -> str:
 
 
 def sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Judges ``expect.sometimes``: one line for the events that the protocol reports, and one
-    without a verdict for those that it can't."""
+    """Judges ``expect.sometimes`` in one line. Events that the scenario's protocol can't report get
+    a second line, without a verdict."""
     hidden = hidden_events(scenario.expect.sometimes, declared(scenario))
     if names := [name for name in scenario.expect.sometimes if name not in hidden]:
         coverage = [check for check in facts.checks if check.kind == "coverage"]

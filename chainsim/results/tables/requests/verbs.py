@@ -28,10 +28,12 @@ class Verbs:
 
     def __init__(self, requests: Requests) -> None:
         self.steps: Final[dict[PlannedVerb, list[RequestRow]]] = defaultdict(list)
+        """Verb -> the rows of its planned transactions (*steps*), in order."""
         for row in requests.planned:
             if row.plan and row.plan.verb:
                 self.steps[row.plan.verb].append(row)
         self._stops: Final = requests.stops
+        """Step number -> the code with which the verb was given up at that step."""
         self._seats: Final = requests.seats
         self._leftovers: Final = requests.leftovers
         self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
@@ -53,6 +55,7 @@ class Verbs:
             leftovers += self._leftovers.get(row.step, ())
             if stop is None and row.step is not None and row.step in self._stops:
                 stop = Stop(position, self._stops[row.step])
+        # The steps that were never sent, because the ledger already had their effect.
         skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
         own_receipts = [receipt_of(row) for row in rows]
         outcome = judge(own_receipts, clean_up, stop, skipped, verb.purchase)
@@ -64,12 +67,12 @@ class Verbs:
     def other_ending(
         self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
     ) -> tuple[RequestRow, str] | None:
-        """Find a transaction of a move that neither succeeded nor ended with ``code``.
+        """Find a transaction of a ``move`` whose result is neither success nor the given ``code``.
 
-        Returns it with its own code, which is empty without a result. A move's outcome names only
-        its first refusal, and so doesn't show such a transaction.
+        Returns its row and its code, which is empty if it has no result. ``outcome`` can't tell
+        this, because it names only the move's first refusal.
         """
-        ended = set[str]()
+        ended_customers = set[str]()
         for row in self.steps[verb]:
             if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
                 continue
@@ -79,14 +82,15 @@ class Verbs:
             if not row_code and row.step is not None:
                 row_code = self._stops.get(row.step, "")
             if row_code == code:
-                ended.add(customer)  # Its remaining transactions may never be sent.
-            elif row_code != OK and (row_code or customer not in ended):
+                ended_customers.add(customer)  # Its remaining transactions may never be sent.
+            elif row_code != OK and (row_code or customer not in ended_customers):
                 return row, row_code
         return None
 
 
 def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:
-    """The ids of the offers and auctions whose ``issue`` step has not succeeded."""
+    """The ids of the ``issue`` verbs that failed to deliver their debt. Each is also the id of the
+    verb's offer or auction on the ledger."""
     verbs = Verbs(requests)
     issues = [verb for verb in verbs.steps if verb.purchase]
     if not issues:  # Most runs need no further pass over the chain.

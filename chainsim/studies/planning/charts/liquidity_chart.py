@@ -1,7 +1,8 @@
 """Plots unsettled value, late value and mean delay against liquidity, for ``run --vary``.
 
 Liquidity is the parties' opening cash, or the haircut on the collateral for their credit. Each
-``RunRow`` has the measurements of one run.
+``RunRow`` has the measurements of one run. Except for Matplotlib's ``Figure``, a *figure* here is
+one such measurement, such as ``mean_delay``.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from scenarios.tables.metrics import METRICS, OVERNIGHT
 from scenarios.values.units import MINUTE_US
 
 LATE: Final = "value_settled_late"
-"""The late value from any cause. The figure ``value_late`` has only what the faults add."""
+"""All value that settled late. The standard figure ``value_late`` counts only what faults add."""
 FIGURES: Final = ("value_unsettled", LATE, "mean_delay")
 AXES: Final = {
     ".cash_scale": ("opening cash, in % of the stated balances", 100),
@@ -39,7 +40,8 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
     label, curves = _curves(rows)
     home = rows[0].money.assets[0]
     shown = [(name, home) for name in FIGURES]
-    # Debts, and losses in assets without a rate to the home currency, get panels if they occur.
+    # Add a panel for each further amount that isn't always zero: overnight debts, and amounts in
+    # assets that have no exchange rate to the main currency.
     for asset in dict.fromkeys(asset for row in rows for asset in row.money.assets):
         for name in ("value_unsettled", LATE, OVERNIGHT):
             if (name, asset) not in shown and any(_amount(row, name, asset) for row in rows):
@@ -70,8 +72,8 @@ def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
         others = [f"{name} {value}" for name, value in zip(headings(point), values, strict=True)]
         del others[index]
         number = str(parse_value(values[index])).strip()
-        place = float(number[:-1]) if number.endswith("%") else float(number) * percent
-        curves[", ".join(others)][place] = runs
+        x = float(number[:-1]) if number.endswith("%") else float(number) * percent
+        curves[", ".join(others)][x] = runs
     return label, curves
 
 
@@ -89,14 +91,14 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
     """Plots one figure's curves in units of ``size``, and marks values that are lower bounds."""
     bounded = []
     for label, curve in curves.items():
-        places = sorted(curve)
+        xs = sorted(curve)
         heights = []
-        for place in places:
-            measured = _over_seeds(name, curve[place], asset)
+        for x in xs:
+            measured = _over_seeds(name, curve[x], asset)
             heights.append(measured.value / size if measured else float("nan"))
             if measured and measured.at_least:
-                bounded.append((place, heights[-1]))
-        axes.plot(places, heights, marker="o", label=literal(label), clip_on=False)
+                bounded.append((x, heights[-1]))
+        axes.plot(xs, heights, marker="o", label=literal(label), clip_on=False)
     if bounded:
         note = "at least: not everything settled"
         axes.plot(*zip(*bounded, strict=True), "k^", fillstyle="none", markersize=13, label=note)
@@ -107,7 +109,7 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
 
 
 def _over_seeds(name: str, runs: Sequence[RunRow], asset: str) -> Measured | None:
-    """Sums up the seeds: the median of a delay, but the worst amount, to show a rare loss."""
+    """Combines the seeds: delays by their median, amounts by their maximum, to show rare losses."""
     if name == "mean_delay":
         return median_figure(name, runs, asset)
     return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)

@@ -1,8 +1,9 @@
 """Labels the runs of a stress test for tables and sentences, and arranges them by target and start.
 
-A run's ``Point`` is its tuple of ``PATH=VALUE`` settings. These may choose the fault's *target*
-(``faults[0].node=city:lahore``, labelled "Lahore"), its *start*, the day that is tested, or a
-*remedy*, which is any other setting.
+A run's ``Point`` is its tuple of ``PATH=VALUE`` settings; all runs have the same paths in the same
+order. A setting may choose the outage's *target* (``faults[0].node=city:lahore``, labelled
+"Lahore"), its *start*, or the day that is tested. Any other is a *remedy*, such as longer opening
+hours. The ``Ranking`` holds all runs, the most harmful first.
 """
 
 from __future__ import annotations
@@ -28,7 +29,8 @@ DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 
 
 def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
-    """The labels of each combination's values in words. Different values get different labels."""
+    """Map each point to a readable label for each of its settings. Different values of a setting
+    get different labels."""
     points = list(dict.fromkeys(row.point for row in ranking.rows))
     columns = []
     for column in zip(*points, strict=True):
@@ -51,6 +53,7 @@ def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
 
 
 def _outage_label(ranking: Ranking, path: str, text: str) -> str:
+    """The label of a target or a start, whose value is ``text``."""
     value = parse_value(text)
     if TARGET_PATH.fullmatch(path):
         selectors = value if isinstance(value, list) else [value]
@@ -62,18 +65,20 @@ def _outage_label(ranking: Ranking, path: str, text: str) -> str:
 
 def _target(ranking: Ranking, selector: str) -> str:
     if selector == ALL_VALIDATORS:
-        # Only the grid of ``chainsim stress`` is sure to hit the standby sites too.
+        # ``chainsim stress`` (which sets ``outages``) takes down the standby sites too, as a bug in
+        # the software would. A user's own fault may not.
         return "the validators' software" if ranking.outages else "all validators"
     city = selector.removeprefix("city:")
     return ranking.node_label(selector) if city == selector else city_name(city)
 
 
 def other_settings(ranking: Ranking) -> dict[int, str]:
-    """The names of the settings that vary besides target and start, by their place in a point."""
+    """Name the varied settings other than target and start; the keys are positions in a point."""
     paths = [parse_setting(setting).path for setting in ranking.rows[0].point]
 
     def name(path: str) -> str:
-        # If a whole list such as ``faults`` is varied, the scenario's own entries don't apply.
+        # A setting is normally named after the scenario's entry that it changes. That would mislead
+        # if the entry's whole list, such as ``faults``, is varied too.
         is_replaced = any(path.startswith(f"{array}[") for array in paths)
         return (Settings() if is_replaced else ranking.settings).name(path)
 
@@ -100,14 +105,15 @@ class Case(NamedTuple):
     target: str
     start: str
     alternative: str
-    """All other settings: ``the calendar extension set to 3 h``."""
+    """The settings besides target and start: ``the calendar extension set to 3 h``."""
     name: str
     """A short label of everything but the start: ``bank-b with extension 3 h``."""
     remedy: str
-    """The other settings that don't choose the day: ``the calendar extension to 3 h``."""
+    """The same settings, except for the tested day: ``the calendar extension to 3 h``."""
     remedy_value: str
+    """Only the values of ``remedy``: ``3 h``."""
     day: str
-    """The values of those that do: ``monday.csv``."""
+    """The values of the settings that choose the tested day: ``monday.csv``."""
 
 
 def cases(ranking: Ranking) -> dict[Point, Case]:
@@ -143,11 +149,12 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
 
 
 class Axes:
-    """Runs by target and start. All varied settings other than the start count as the target."""
+    """Arranges the runs in a grid, with a row for each target and a column for each start. Targets
+    under different remedies or days get separate rows."""
 
     def __init__(self, ranking: Ranking, asset: str) -> None:
         self.targets: Final[dict[str, dict[str, RunRow]]] = {}
-        """The worst seed of each target by start; both are in the order of the ranking."""
+        """Target -> start -> the run with the worst seed. The most harmful come first."""
         index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
         labelled = cases(ranking)
         for row in ranking.worst_seeds(asset):

@@ -1,9 +1,13 @@
 """The clauses of a stress test's findings on why an outage delayed money or made it fail.
 
-A ``Setback`` is a group of settlements that were delayed or failed for one reason. Its cause is
-either a *halt* of the whole ledger (the kind "outage"), or *absent* parties, which couldn't send. A
-party is also absent if the *entry node* through which it sends is down. A *move* is a restart at a
-standby site, and a *hold-up* the most value that waits at one moment.
+A ``Setback`` is a group of settlements that were delayed or failed for one reason. Its ``ground``
+and ``code`` are the immediate reason, such as a lack of cash, and its ``cause`` is the root cause:
+
+- The kind "outage" is a *halt* of the whole ledger.
+- The kind "absent" means that some parties couldn't send, because they were down or the *entry
+  node* that relays their requests was.
+
+A *move* is a restart at a standby site, and a *hold-up* the most value that waits at one moment.
 """
 
 from __future__ import annotations
@@ -76,7 +80,8 @@ def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tup
 
 
 def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
-    """Link a failure to the outage, if that hit an entry node or other parties than the payers."""
+    """Explain a failure by absent parties, where that isn't obvious: their entry node was down, or
+    the payers lacked cash that these parties would have sent. Otherwise return ""."""
     cause = setback.cause
     if cause is None or cause.kind != "absent":
         return ""
@@ -88,9 +93,8 @@ def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
 
 
 def _outage_behind(setback: Setback) -> str:
-    """Link a lack of cash or a late instruction to the outage, since the ledger's reason alone
-    would blame the payer. A setback records only its root cause, so the receipt that the payer
-    missed is not named."""
+    """Say that a lack of cash or a late instruction is due to the outage; "" for other failures.
+    The ledger's own reason, such as "insufficient funds", would seem to blame the payer."""
     cause = setback.cause
     if cause and cause.move:
         return brief_cause(cause)
@@ -141,7 +145,7 @@ def of_hold_up(finding: LargestHoldUp) -> str:
         where = f"in {outage.target}" if outage.is_city else "down"
         return f"{stop(outage)}: every server that may lead it is {where}"
     if outage.is_pair:
-        # A setback names one sufficient cause, which would put the blame on one of the two.
+        # The setbacks name only one of the two institutions that are down, which would be unfair.
         who_cannot_send = "neither of them can send instructions"
     if outage.halt_us >= HALT_US or not who_cannot_send:
         return stop(outage)
@@ -160,7 +164,7 @@ def absent_parties(setbacks: Sequence[Setback]) -> list[str]:
 
 
 def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
-    """The end of a clause on absent parties, which names the entry nodes that failed them."""
+    """Continue "A and B can't send instructions" with the entry nodes that are to blame, if any."""
     states: dict[str, str] = {}
     behind_entry = []
     for setback in setbacks:
@@ -178,7 +182,8 @@ def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
 
 
 def main_business(setbacks: Sequence[Setback]) -> str:
-    """Name any business in one security that makes up over half of the affected value."""
+    """A clause on the kind of business and the security, such as coupons of one bond, that make up
+    more than half of the affected value; "" if there is none."""
     values = Counter[tuple[Kind, str]]()
     for setback in setbacks:
         for business in setback.business:

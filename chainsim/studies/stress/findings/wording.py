@@ -1,8 +1,13 @@
 """Puts a stress test's ``Findings`` into the sentences that the terminal and the HTML page share.
 
-A *section* has the findings on one asset. A *target* is what an outage takes down, and a *sample*
-one day and seed. A *hold-up* is the most value that waits at one moment because of an outage. A
-start is *beyond the budget* if the search for the worst starts had no time left to try it.
+A stress test takes down each *target*, such as a city or a bank, at many *start* times. Terms:
+
+- A *section* has the findings on one asset.
+- An outage's *hold-up* is the most value that waits at one moment because of it. Its *failure* is
+  the value that never settles.
+- The test ranks outages by one *figure* (a metric), usually the hold-up.
+- A *remedy* is an alternative setting to compare, and a *sample* is one tested day with one seed.
+- A start is *beyond the budget* if the search for the worst starts had no time left to try it.
 """
 
 from __future__ import annotations
@@ -24,14 +29,14 @@ from chainsim.support.text.quantities import long_duration, percent
 from scenarios.tables.metrics import METRICS
 
 ESTIMATE: Final = "~"
-"""The prefix of an amount that no full run has confirmed."""
+"""The prefix of an amount that was only estimated, and not confirmed by a full simulation."""
 
 
 class Wording:
     """The sentences on one section of the findings."""
 
     def __init__(self, findings: Findings, section: Section, money: Money) -> None:
-        """``money`` is that of any run, and formats the amounts."""
+        """``money`` only formats amounts, so it can come from any of the runs."""
         self.findings: Final = findings
         self.section: Final = section
         self.money: Final = money
@@ -44,7 +49,7 @@ class Wording:
         return "unknown" if minor is None else self.money.spoken(minor, self.section.asset)
 
     def figure(self, outage: Outage) -> str:
-        """An outage's value of the figure that ranks the test."""
+        """Format the ranking figure of one outage."""
         if outage.value is None or self._metric.unit == "money":
             text = self.amount(outage.value)
         else:
@@ -59,7 +64,7 @@ class Wording:
             return sentences(self._harms()) or sentences([nothing])
         if all(outage.value is None for outage in self.section.targets):
             return sentences([f"{self.figure_name} is unknown", *self._harms()])
-        if worst is None:  # this alone would read as if no outage mattered
+        if worst is None:  # add the harms, or it would read as if no outage mattered
             return sentences([f"{self.no_outage} causes any {self.figure_name}", *self._harms()])
         if not self.findings.scope.moves_outage:
             return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
@@ -67,15 +72,15 @@ class Wording:
         return sentences([f"{figure}: {self.figure(worst)}"])
 
     def shortest_wait(self) -> str:
-        """A qualifier such as " for as long as a minute", for a sentence that denies any hold-up;
-        empty if there were no shorter waits to ignore."""
+        """The ending for "no outage holds up any money" if short waits were ignored, such as
+        " for as long as a minute"; otherwise ""."""
         if self.section.has_brief_hold_ups:
             return " for as long as a minute"
         after_us = self.findings.scope.held_up_after_us
         return f" for more than {long_duration(after_us)}" if after_us else ""
 
     def largest_failure(self, outage: Outage) -> str:
-        """The amount of the largest failure, which a start beyond the budget may exceed."""
+        """Format the largest failure; with "at least" if an untried start might be worse."""
         amount = self.amount(outage.value_failed)
         return f"at least {amount}" if self.findings.scope.beyond_budget else amount
 
@@ -89,7 +94,7 @@ class Wording:
         largest = self.section.hold_up.outage if self.section.hold_up else None
         if largest and (held := largest.hold_up):
             words = f"{self._outage_of(largest)} holds up {self._share(held)}"
-            if not held.never_settled:  # otherwise no one length describes it
+            if not held.never_settled:  # an average would ignore the value that waits for ever
                 words += f", for {long_duration(held.mean_wait_us)} on average"
             yield words
         if failure := self.section.failure:
@@ -115,7 +120,7 @@ class Wording:
         return f"{amount}, {share} of {day} day's value{unit}"
 
     def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
-        """Phrases for a setting's largest hold-up and its largest failure."""
+        """Phrases for the largest hold-up and the largest failure under one remedy."""
         hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
         if (outage := remedy.hold_up) and (held := outage.hold_up):
             wait = f"average wait: {mean_wait(outage)}" if held.mean_wait_us else "never settles"
@@ -170,7 +175,7 @@ class Wording:
         return headings, lines
 
     def samples(self) -> str:
-        """Say whether the days or seeds agree on the most critical target."""
+        """Say whether the tested days and seeds agree on the target that does most harm."""
         return " ".join(filter(None, (self._agreement(), self._equal_seeds())))
 
     def _equal_seeds(self) -> str:
@@ -198,7 +203,7 @@ class Wording:
 
 def wordings(analysis: Analysis) -> list[Wording]:
     """The wording of each section."""
-    # A series that only some runs deliver has its unit only in those.
+    # A run knows the unit of a series only if it settled some of it, so merge those of all runs.
     units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
     money = replace(analysis.rows[0].money, units=units)
     return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
@@ -206,7 +211,7 @@ def wordings(analysis: Analysis) -> list[Wording]:
 
 def marked(amount: str, outage: Outage) -> str:
     """Prefix an amount with ``ESTIMATE``, unless a full run has confirmed it."""
-    is_plain = outage.is_confirmed or amount.startswith("<")  # a bound needs no second sign
+    is_plain = outage.is_confirmed or amount.startswith("<")  # "<1" is inexact already
     return amount if is_plain else ESTIMATE + amount
 
 

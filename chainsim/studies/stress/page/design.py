@@ -1,8 +1,9 @@
 """Describes the tested market's entry nodes and standby sites, for the page of a stress test.
 
 An *entry node* relays a party's transactions, and a party's *route* is the list of its entry nodes.
-A *standby site* is where a server, or a party's own system, restarts after an outage. Holders with
+A *standby site* is where a server, or a party's own system, restarts after an outage. Parties with
 the same site or route share a clause, such as "A and B send through the entry node X in Karachi".
+The page is a printable report, whose first sheet is a short summary.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from scenarios.schema import Scenario
 from scenarios.tables.standby_spec import Standby
 
 MAX_CLAUSES: Final = 2
-"""Maximum number of standby sites, and of routes, that the page's first sheet describes singly."""
+"""The first sheet lists up to this many standby sites, and as many routes; more are summarised."""
 
 
 class Design:
@@ -46,8 +47,7 @@ class Design:
         ]
 
     def _standbys(self) -> dict[str, list[str]]:
-        """Group the names of servers and of parties' own systems by the phrase for their
-        standby."""
+        """Map the phrase for each standby site to the servers and parties' systems that use it."""
         name = self._settings.node
         holders: list[tuple[str, Standby | None]] = []
         for node in ledger_nodes(self._scenario):
@@ -62,7 +62,7 @@ class Design:
         return groups
 
     def _routes(self) -> dict[str, list[str]]:
-        """Group the names of the parties that have entry nodes by the phrase for those nodes."""
+        """Map the phrase for each route to the names of the parties that use it."""
         scenario, name = self._scenario, self._settings.node
         routes = entry_nodes(scenario)
         is_nearest = scenario.clients is not None and scenario.clients.via == NEAREST
