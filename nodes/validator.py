@@ -118,7 +118,7 @@ class Validator:
         """Called once for each received message that turns out to be a forgery."""
         self._event: Event | None = None
         """The event being handled, unless its message is already rejected."""
-        signer, *further = signers
+        signer, *later = signers
         environment = Environment(
             id=id_,
             chain=genesis.hash,
@@ -127,10 +127,10 @@ class Validator:
             verifier=spec.verifier,
             parameters=parameters,
             pool=self.mempool,
-            next_signer=further[0] if further else None,
+            next_signer=later[0] if later else None,
             observers=spec.observers,
             store=self.snapshots,
-            later_signers=tuple(further[1:]),
+            later_signers=tuple(later[1:]),
             directory=tuple(spec.directory),
             tuning=spec.tuning,
             execute_us=execute_us,
@@ -429,7 +429,7 @@ class Validator:
         )
         self.snapshots.settle(sequence, order.leased)
         observed = self._responder.proofs.settle(now_us)
-        # Each entry is a height up to which one user of the blocks needs none; the lowest counts.
+        # Each entry is the height up to which one reader no longer needs blocks; the lowest counts.
         prunable_up_to = [height - self._kept for height in (sequence, *observed)]
         if order.leased:
             # A lease of 0 is that of a peer which has yet to choose a state. It may choose any

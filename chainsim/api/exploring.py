@@ -2,9 +2,11 @@
 
 A *sweep* runs one base scenario under random faults, once for each seed, and groups similar
 failures. The first run of each group is saved, and *shrunk* to a smaller scenario that still fails.
-A *journal* records finished seeds, so that a sweep can be resumed. With ``--vary``, there is one
-sweep for each *row* of varied settings. A job with a ``goal`` searches for the worst attack
-instead.
+A *journal* records finished seeds, so that a sweep can be resumed.
+
+The ``Plan`` holds the user's options. With ``--vary``, there is one sweep for each *row* (one
+combination of the varied settings), and a ``Job`` describes that sweep. A job with a ``goal`` is
+not a random sweep: it searches for the attack that does the most harm.
 """
 
 from __future__ import annotations
@@ -91,7 +93,7 @@ def explore(
                 if progress.interrupted or (progress.failures and plan.stop_on_failure):
                     break
         _save_failures([(job, result) for job, result, _ in done], plan, observer)
-        return [(job, _saved(job, result, tally, plan, observer)) for job, result, tally in done]
+        return [(job, _finish(job, result, tally, plan, observer)) for job, result, tally in done]
 
 
 def _job_of_row(row: dict[str, str], base: Scenario, plan: Plan, observer: Observer) -> Job:
@@ -170,7 +172,9 @@ def _sweep(
         def on_progress(progress: Sweep) -> None:
             nonlocal reserved_s
             show(progress)
-            if plan.limit_s is not None:  # no time may be left after the sweep
+            # The sweep may use up a time limit. So save failures as they appear, and stop early
+            # enough to shrink them.
+            if plan.limit_s is not None:
                 for group in progress.findings.groups:
                     Saver(job, out, observer).record(group)
                 needed_s = _shrinking_time_s(progress, plan, limit_s)
@@ -184,7 +188,8 @@ def _sweep(
 
 
 def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
-    """Says why ``--resume`` uses no saved result, or that another version saved them."""
+    """Returns a note on why ``--resume`` can't use the journal, or on the older version that wrote
+    it. Returns "" if the sweep resumes normally."""
     if journal.changed == "hash-seed":
         return "PYTHONHASHSEED has changed, so all seeds of this sweep run again."
     if journal.changed:
@@ -217,7 +222,8 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
 def _groups_to_save(done: SweepReport) -> list[Group]:
     """Selects all groups of exceptions, and the first ``SAVED`` groups of violations."""
     # Each exception is a bug of its own, whereas one bug may violate many properties.
-    # ``recorded_by`` names the earlier version that found a failure which hasn't been repeated.
+    # A group with ``recorded_by`` comes from an earlier version's journal, and this version has not
+    # reproduced it. So there is no failing run to save.
     repeatable = [group for group in done.groups if not group.recorded_by]
     errors = [group for group in repeatable if group.kind == "error"]
     return errors + [group for group in repeatable if group.kind != "error"][:SAVED]
@@ -227,7 +233,7 @@ def _save_failures(
     reports: Sequence[tuple[Job, SweepReport]], plan: Plan, observer: Observer
 ) -> None:
     """Saves the first run of each failure group, and shrinks it if ``plan`` asks for that. The
-    groups share the remaining time evenly, and each passes on what it doesn't use."""
+    groups share the remaining time evenly; time that one group leaves unused goes to the rest."""
     waiting: deque[tuple[Saver, Group]] = deque()
     for job, done in reports:
         saver = Saver(job, plan.out, observer)
@@ -253,11 +259,11 @@ def _save_failures(
             observer.note(f"No time is left to shrink the violation of {group.check}.")
 
 
-def _saved(
+def _finish(
     job: Job, done: SweepReport, progress: Sweep, plan: Plan, observer: Observer
 ) -> SweepReport:
-    """Saves a sweep's first runs without a verdict and, if ``plan`` asks for it, one regression
-    for each failure group."""
+    """Saves the first few runs that ended without a verdict, and returns the report with their
+    folders. If ``plan`` asks for it, also keeps each failure group as a regression scenario."""
     saver = Saver(job, plan.out, observer)
     if plan.regressions:
         for group in _groups_to_save(done):

@@ -165,14 +165,15 @@ class Seats(GivesHints):
         leaders = leaders_among(self._scenario, ids)
 
         def coalitions(needed: int, sufficient: Sequence[str] = ()) -> dict[str, object]:
-            """The groups that have ``needed`` validators, or all of the ``sufficient`` ones."""
-            # The sufficient members matter only if they are fewer than ``needed``.
-            few = [
+            """The smallest groups that have ``needed`` validators, or that include all of the
+            validators ``sufficient`` (such as all possible leaders)."""
+            # The second way matters only if it takes fewer validators than the first.
+            fewer = [
                 member for member in members if member.id in sufficient and len(sufficient) < needed
             ]
-            described: dict[str, object] = {"validators": len(few) or needed}
+            described: dict[str, object] = {"validators": len(fewer) or needed}
             for kind, group_of in GROUPINGS.items():
-                groups = smallest(map(group_of, members), needed, list(map(group_of, few)))
+                groups = smallest(map(group_of, members), needed, list(map(group_of, fewer)))
                 described[f"by_{kind}"] = groups if kind != "owner" or named_owners(members) else ()
             return described
 

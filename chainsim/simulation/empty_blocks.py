@@ -1,10 +1,11 @@
 """Speeds up an idle QBFT network by deciding its empty blocks without simulating their votes.
 
-With the defaults of Besu, a QBFT client, an idle chain grows every second, and a block costs
-hundreds of messages that change nothing but counters. A *look* is a check whether the network is
-calm. After a sample of blocks that were all decided early in round 0, each further one takes a
-single event: a quorum signs it, and every validator executes and stores it. The block has its usual
-time and proposer, and all checks of the chain see it.
+With the defaults of Besu, a QBFT client, an idle chain grows every second, and each block costs
+hundreds of messages that change nothing but counters. So once per block, this module *looks*
+whether the network is *calm*: no fault can act, and all validators only wait for the next empty
+block. It first measures a *sample* of such blocks, all decided early in round 0. Each further block
+then takes a single event: a quorum signs it, and every validator executes and stores it. The block
+has its usual time and proposer, and all checks of the chain see it.
 
     watching ── a sample of calm blocks ──> sampled ── between two rounds ──> running
        ^                                     │   ^                               │
@@ -12,8 +13,8 @@ time and proposer, and all checks of the chain see it.
 
 While it runs, the validators' timers are out of the event queue. A block is decided only once its
 round would surely be over. If any other event comes before that, the timers return and the round
-is simulated. So, as in ``skipping``, a run that gets its faults or submissions on the way equals
-one that had them from the start.
+is simulated. So it makes no difference whether a fault or transaction was planned from the start,
+or is added during the run.
 
 A replica allows this with its optional attribute ``empty_rounds``, a
 ``consensus.idle.EmptyRounds``. Only QBFT has it, and a subclass doesn't inherit it, because its
@@ -25,8 +26,8 @@ blocks were decided in this way. Compared with ``skip_idle = false``:
 - Each block follows its parent after the sample's median gap. So block times, heights and finality
   are exact if the gaps don't vary, as with Besu's defaults on equal machines. Otherwise block times
   drift slightly, which can also alter a later recovery.
-- For message counts, bytes, busy times and ``costs``, the sample counts once for each whole
-  sample's worth of blocks, so up to nine blocks are missing.
+- Message counts, bytes, busy times and ``costs`` are extrapolated in whole multiples of the sample.
+  So up to nine blocks are missing from them.
 - The trace has no votes, timers or fsyncs. Validators execute the block together, at twice the
   sample's longest round.
 """
@@ -51,7 +52,8 @@ from consensus.messages import Message
 from nodes.validator import Validator
 
 PHASES: Final = 7
-"""The number of moments in the second half of a block period at which a look may happen."""
+"""The number of moments in the second half of a block period at which a look may happen. If a
+periodic STATUS message is in flight at one of them, the next look tries another."""
 CHUNK: Final = 512
 """The number of events between two progress reports, given that one event may be a whole block."""
 
@@ -74,9 +76,9 @@ class EmptyBlocks:
         self._faults: Final = faults
         self._repetition: Final = Repetition(world, faults)
         self.looks = 0
-        """The number of events so far that only watched."""
+        """The number of looks so far; these events are not part of the simulated system."""
         self.busy_until_us = -1
-        """The time at which the next block is decided, or would have been had nothing come up."""
+        """The time at which the next block is decided, unless another event comes first."""
         self._sampler: Final = Sampler(world.settings, self._repetition)
         self._from_us = self._height = self._phase = 0
         self._conditions: tuple[int, int] | None = None
@@ -86,7 +88,7 @@ class EmptyBlocks:
         """All validators by id while blocks are decided here; otherwise empty."""
         self._event_id = self._since_us = self._decided_us = 0
         self._uncounted = self._counted_us = 0
-        """The blocks whose messages and work are not counted yet, and when they would begin."""
+        """The number of blocks that ``count`` has yet to add, and the time at which they begin."""
 
     @property
     def is_running(self) -> bool:
@@ -120,7 +122,7 @@ class EmptyBlocks:
         self._world.scheduler.now_us = now_us
         members = {} if self._members else self._waiting_members()
         if members and status.is_working(self._world, now_us, self._world.validators):
-            self._phase = (self._phase + 1) % PHASES  # STATUS may be in flight at every such look
+            self._phase = (self._phase + 1) % PHASES  # A STATUS is in flight; try another moment.
             members = {}
         if not members:
             self._sampler.cancel()
@@ -137,7 +139,7 @@ class EmptyBlocks:
             self._take_over(now_us, members)
 
     def _waiting_members(self) -> dict[str, Member]:
-        """All validators if each only waits for the same empty block, and no fault can act."""
+        """All validators if the network is calm; otherwise empty."""
         world, members = self._world, {}
         if world.closed or not self._faults.is_dormant():
             return {}
@@ -164,6 +166,8 @@ class EmptyBlocks:
         heap, hosts = self._world.scheduler.heap, self._world.hosts
         for member in members.values():
             member.host.timers.clear()
+        # An entry of the heap has its time at [0], its kind at [1], an id that encodes its host at
+        # [2], and a timer's key at [4].
         heap[:] = [
             entry
             for entry in heap
@@ -268,8 +272,8 @@ class EmptyBlocks:
         self._world.scheduler.run_overdue(at_us)
 
     def count(self) -> None:
-        """Add the sample's messages and work to the counters, once for each sample's worth of
-        blocks that were decided here."""
+        """Add the messages and work of the skipped rounds to the counters, by repeating those of
+        the sample. Blocks that don't make up a whole sample are left for the next call."""
         if self._sample is None or self._uncounted < self._sample.blocks:
             return
         first, last, blocks, *_ = self._sample

@@ -1,7 +1,8 @@
 """The interfaces through which a simulated machine (host) reaches the rest of the simulation.
 
-``World`` and its parts implement them, and document the methods. They import the hosts' class, so
-these protocols take it as the type variable ``H`` to avoid an import cycle.
+``World`` and its parts implement these interfaces, and their classes document the methods. Those
+classes import the host class, which imports this module. To avoid an import cycle, the interfaces
+refer to the host class by the type variable ``H``.
 """
 
 from collections import Counter

@@ -2,6 +2,7 @@
 
 PBFT and QBFT keep a ``Ballot`` for each phase of each proposal. Votes may arrive before the
 proposal, so a ballot takes votes for any digest, and ``matching`` picks those for the right one.
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ from consensus.types import Committee, Digest, NodeId
 V = TypeVar("V", bound=Vote)
 
 MORE: Final = -1
-"""The fast path's result for a message that needs more than counting, and so the full handler."""
+"""Returned by the fast path ``take_quietly`` if a vote must go through the normal handler."""
 _PROVEN: Final = "proven under"
-"""Entry in a vote's ``__dict__`` that caches, for all receivers, the public key under which its
-signature verified."""
+"""The key in a vote's ``__dict__`` that stores the public key under which its signature verified.
+Simulated receivers share one vote object, so only the first has to verify it."""
 
 
 class Ballot(Generic[V]):
@@ -47,8 +48,8 @@ class Ballot(Generic[V]):
     def position_of(self, sender: NodeId, committee: Committee) -> int:
         """The key under which a sender's vote is stored.
 
-        Non-members count only if a subclass overrides the check of votes. They get keys after the
-        members'.
+        Normally this is the sender's position in the committee. A subclassed replica may count
+        votes of non-members, and those get keys after the members'.
         """
         if sender in committee.positions:
             return committee.positions[sender]
@@ -56,10 +57,11 @@ class Ballot(Generic[V]):
         return taken.get(sender, committee.n + len(taken))
 
     def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
-        """Fast path: record a peer's vote, unless that would bring the count up to ``needed``.
+        """Fast path for speed: only store a peer's vote, if that can't complete a quorum.
 
-        Return 1, the number of signatures checked, or ``MORE`` if the vote needs the full handler,
-        as a forged one does.
+        ``needed`` is the count at which the replica must act; 0 if it never must. Returns the
+        number of signatures checked, which is 1. In any unusual case, such as a repeated or forged
+        vote, it stores nothing and returns ``MORE``.
         """
         votes = self.votes
         if needed and len(votes) + 1 >= needed:
@@ -75,7 +77,8 @@ class Ballot(Generic[V]):
         elapsed = core.elapsed
         if now_us < elapsed.reading_us:
             return MORE
-        elapsed.reading_us = now_us  # as for any event, in case the clock is set back later
+        # Record the time as the normal handler would, to notice if the clock is set back later.
+        elapsed.reading_us = now_us
         key = committee.members[position].public_key
         if vote.__dict__.get(_PROVEN) is not key:
             if not core.carries_signature(vote):

@@ -6,6 +6,10 @@ how long a new view may take to execute its first request.
 
 No replica knows how slow the network is. So time-outs double while views fail (*back-off*), until
 an honest primary has enough time, and fall back once the waiting requests are executed.
+
+A client is *served* when one of its requests is executed. The *window* is the range of sequence
+numbers that may be proposed before the next stable checkpoint. Before the committee changes, the
+primary must *fill* the epoch's remaining slots. Rule numbers are those of this package's README.
 """
 
 from __future__ import annotations
@@ -36,7 +40,8 @@ class Timeouts:
         self.doublings = 0
         """How often the configured time-outs are currently doubled."""
         self._before_full: int | None = None
-        """The doublings before the first expiry with a full window; None once the window moves."""
+        """The value of ``doublings`` before the first time-out that a full window caused; None if
+        there was none since the window last moved."""
         self.block_us = 0
         """Time from proposal to execution of the last block that this replica decided."""
         self._left_waiting: dict[NodeId, int] = {}
@@ -46,8 +51,10 @@ class Timeouts:
         self._served_us: dict[NodeId, int] = {}
         """When each client was last served, while more than ``CROWD`` clients wait."""
         self._extended: dict[NodeId, tuple[int, int]] = {}
-        """For each extended deadline: its start, and the other clients served since then."""
+        """Client -> (when its extended deadline first began, clients served between then and the
+        last extension)."""
         self._armed = False
+        """Whether the request timer is running."""
         self._new_view_running = False
 
     @property
@@ -85,7 +92,8 @@ class Timeouts:
             self._arm()
 
     def executed(self, batch: Batch, fresh: bool) -> None:
-        """Update the deadlines after executing ``batch``; if ``fresh``, stop the new-view timer."""
+        """Update the deadlines after executing ``batch``. ``fresh`` means that the batch shows
+        progress in the new view, which stops the new-view timer."""
         if fresh and self._new_view_running and self.core.active:
             self.stop_new_view()
         if not self.core.active:
@@ -126,7 +134,7 @@ class Timeouts:
     def view_entered(self) -> None:
         """Restart the deadlines of all waiting requests."""
         if self.doublings and self._left_waiting and not self._still_waits():
-            self._fall_back()  # it was executed on the way here
+            self._fall_back()  # The delayed requests were executed during the view change.
         due = self.core.now_us + self.request_timeout_us
         self._deadlines = {
             client: (number, due) for client, number in self.core.pool.oldest().items()
@@ -153,9 +161,10 @@ class Timeouts:
         self.core.views.count_again()
 
     def stable_moved(self) -> None:
-        """Undo the back-off of a full window, in which no primary could propose (rule 20).
+        """The stable checkpoint has moved: undo any back-off that a full window caused (rule 20).
 
-        Earlier doublings stay: a request may need them, and must not starve if windows fill often.
+        No primary could propose while the window was full, so those time-outs say nothing about the
+        network. Earlier doublings stay, or a slow request could starve if windows fill often.
         """
         core, doublings = self.core, self.doublings
         if self._before_full is None:
@@ -212,8 +221,8 @@ class Timeouts:
         self._deadlines = dict(sorted(self._deadlines.items(), key=lambda item: item[1][1]))
 
     def _forgives(self, client: NodeId, number: int) -> bool:
-        """Whether an overdue request is void because its client's key was replaced. If so, the
-        client's next request gets a full deadline."""
+        """Whether an overdue request no longer counts, because its client's key was replaced. If
+        so, drop its deadline, and give the client's next request a full one."""
         core = self.core
         core.pool.drop_stale()
         waiting = core.pool.oldest().get(client)
@@ -300,12 +309,13 @@ class Timeouts:
     def _still_waits(self) -> bool:
         """Whether any request has been waiting since before the last view change."""
         core, oldest = self.core, self.core.pool.oldest()
-        return any(
-            core.membership.must_fill and core.executed < number
-            if client == FILL
-            else oldest.get(client, number + 1) <= number
-            for client, number in self._left_waiting.items()
-        )
+        for client, number in self._left_waiting.items():
+            if client == FILL:
+                if core.membership.must_fill and core.executed < number:
+                    return True
+            elif client in oldest and oldest[client] <= number:
+                return True
+        return False
 
     def _needed_doublings(self) -> int:
         """The number of times to double the configured time-outs to fit the measured latency."""

@@ -2,7 +2,8 @@
 
 The text names the first missing item, who could send it, and the rule in ``README.md``, for example
 ``slot 7 in view 0: 2 more COMMITs, with none yet from v1, v2 (rule 5)``. Replicas that lack the
-same item give equal texts. Most helpers return "" if nothing of their kind is missing.
+same item give equal texts. Most helpers return "" if nothing of their kind is missing. As in the
+PBFT paper, a VIEW-CHANGE has a checkpoint proof C and prepared certificates P.
 
 To cost nothing during a run, this module keeps no state and reads other components' private tables.
 """
@@ -28,20 +29,21 @@ MAX_NAMES: Final = 4
 
 
 def waits_for(core: Core) -> str:
-    """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
+    """Describe what the replica waits for. If it lacks nothing, the text has the ``str`` subclass
+    ``Idle`` or, if it has stopped for good, ``Halted``."""
     if core.halted:
         return Halted(f"nothing: halted, because {core.halted} (rule 33)")
     if core.muted:
-        missing = _state(core) or _block(core)
+        missing = _missing_state(core) or _missing_block(core)
         reason = f"no vote ever again, because {core.muted} (rule 11)"
         return f"{missing}; {reason}" if missing else Halted(f"nothing: {reason}")
-    missing = _state(core)
+    missing = _missing_state(core)
     view = "" if missing else _next_view(core)
-    if view:  # blocks are executed meanwhile (rule 12)
+    if view:  # A replica still executes blocks during a view change, so it may lack both (rule 12).
         behind = _behind(core, core.committee.weak_quorum)
         missing = f"{view}, and for {behind}" if behind else view
     elif not missing:
-        missing = _block(core) or _request(core)
+        missing = _missing_block(core) or _missing_request(core)
         if missing and _unwatched(core):
             missing += "; no timer watches over open requests (rule 18)"
     if not core.votes:
@@ -52,20 +54,20 @@ def waits_for(core: Core) -> str:
 # -- a later state (rule 22) -----------------------------------------------------------------
 
 
-def _state(core: Core) -> str:
+def _missing_state(core: Core) -> str:
     """Describe what an unfinished state transfer lacks."""
     target, store = core.transfer.target, core.store
     if target is None or store is None:
         return "the end of a transfer that fetches nothing (rule 22)" if core.transferring else ""
     missing = [MANIFEST] if target.state is None else list(store.missing())
     if missing:
-        return f"{_piece(core, target.sequence, missing)} (rule 22)"
+        return f"{_missing_piece(core, target.sequence, missing)} (rule 22)"
     if not target.proof:
         return f"a quorum of CHECKPOINTs for the state at {target.sequence}, which it has (rule 22)"
     return f"the state at {target.sequence} to be installed; all pieces are there (rule 22)"
 
 
-def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
+def _missing_piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
     """Describe the first missing state piece, the members asked for it, and the wait so far."""
     sources = core.transfer.sources
     asked = sources.asked.get(missing[0], {})
@@ -95,7 +97,7 @@ def _next_view(core: Core) -> str:
     is_confirmed = len(peers) >= core.committee.weak_quorum
     for entry in core.entrance.entries.values():
         if entry.new_view.view == (view if is_confirmed else core.view):
-            return _entry(core, entry)
+            return _missing_entry(core, entry)
     if is_confirmed:
         return f"the NEW-VIEW of view {view}, in which {_names(peers)} are (rule 16)"
     received = core.views.received
@@ -115,32 +117,33 @@ def _pending_view(core: Core) -> str:
     lacking = [id_ for id_ in core.committee.ids if requested.get(id_, -1) < core.view]
     more = core.committee.quorum - (core.committee.n - len(lacking))
     if more > 0:
-        votes = _votes(core, more, "VIEW-CHANGE", lacking)
+        votes = _votes_text(core, more, "VIEW-CHANGE", lacking)
         return f"view {core.view}: {votes}{_elsewhere(core, lacking)} (rule 20)"
     primary = core.committee.primary(core.view)
     watched = "" if core.timeouts._new_view_running else ", and no timer runs (rule 20)"
     exact = [id_ for id_, view in requested.items() if view == core.view]
     if len(exact) < core.committee.quorum:
         others = [id_ for id_ in core.committee.ids if id_ not in exact]
-        votes = _votes(core, core.committee.quorum - len(exact), "VIEW-CHANGE", others)
+        votes = _votes_text(core, core.committee.quorum - len(exact), "VIEW-CHANGE", others)
         return f"view {core.view}: {votes} for just this view (rule 14){watched}"
     return f"the NEW-VIEW of view {core.view} from its primary {primary} (rule 14){watched}"
 
 
 def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
-    """Describe, from their last STATUS, the views of members whose VIEW-CHANGE is missing."""
+    """Describe where the members whose VIEW-CHANGE is missing are, according to their last STATUS:
+    in the pending view, or still in a lower one."""
     statuses = core.catch_up._previous
     known = [statuses[id_] for id_ in lacking if id_ in statuses]
     left = [status.sender for status in known if not status.active and status.view >= core.view]
     stay = [status.sender for status in known if status.active and status.view < core.view]
     if left:
-        flaw = _flaw(core)
+        flaw = _own_flaw(core)
         why = f"refused, as even its own {flaw}" if flaw else "not sent again, or refused"
         return f" ({len(left)} of them left for it too: {why})"
     return f" ({len(stay)} of them still in a lower view)" if stay else ""
 
 
-def _flaw(core: Core) -> str:
+def _own_flaw(core: Core) -> str:
     """Why rule 13 refuses this replica's own VIEW-CHANGE; empty if it is valid."""
     left = core.current_view.left
     if left is None:
@@ -158,7 +161,7 @@ def _flaw(core: Core) -> str:
 
 def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
     """The view that most peers are active in and this replica has not entered, and those peers."""
-    lowest = core.view + core.active
+    lowest = core.view + 1 if core.active else core.view
     seen: dict[View, set[NodeId]] = {}
     for sender, votes in core.normal.future._kept.items():
         for vote in votes.values():
@@ -171,7 +174,7 @@ def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
     return view, [id_ for id_ in core.committee.ids if id_ in seen.get(view, ())]
 
 
-def _entry(core: Core, entry: PendingNewView) -> str:
+def _missing_entry(core: Core, entry: PendingNewView) -> str:
     """Describe the missing data that a pending NEW-VIEW references (rule 15)."""
     new_view = entry.new_view
     named = f"the NEW-VIEW of view {new_view.view} by {new_view.sender}"
@@ -185,7 +188,7 @@ def _entry(core: Core, entry: PendingNewView) -> str:
         return f"the checkpoint at {selection.min_sequence}, from which {named} goes on (rule 15)"
     batches = core.entrance._missing_batches(entry, selection)
     if batches:
-        slots = _numbers([sequence for sequence, _ in batches])
+        slots = _slots_text([sequence for sequence, _ in batches])
         return f"the batch of {slots}, which {named} proposes again (rule 15)"
     return f"{named} to be entered; nothing of it is missing (rule 15)"
 
@@ -193,7 +196,7 @@ def _entry(core: Core, entry: PendingNewView) -> str:
 # -- the next block (rules 3 to 10, 17 and 27) -----------------------------------------------
 
 
-def _block(core: Core) -> str:
+def _missing_block(core: Core) -> str:
     """Describe what delays the next block; empty if no block is in progress."""
     sequence = core.executed + 1
     slot = core.slots.get(sequence)
@@ -204,12 +207,12 @@ def _block(core: Core) -> str:
     if behind:
         return behind
     if core.boundary is not None and sequence > core.boundary:
-        return _checkpoint(core, core.boundary, f"the end of epoch {core.committee.epoch}")
+        return _missing_checkpoint(core, core.boundary, f"the end of epoch {core.committee.epoch}")
     if sequence > core.high:
-        return _checkpoint(core, core.checkpoints.next_boundary(), "as its window is full")
+        return _missing_checkpoint(core, core.checkpoints.next_boundary(), "as its window is full")
     if slot is not None and proposed:
-        return _agreement(core, slot)
-    return _proposal(core, sequence)
+        return _missing_votes(core, slot)
+    return _missing_proposal(core, sequence)
 
 
 def _behind(core: Core, least: int) -> str:
@@ -225,20 +228,20 @@ def _behind(core: Core, least: int) -> str:
     return f"the certified batch {core.executed + 1}, {done}: not sent, or refused (rule 17)"
 
 
-def _checkpoint(core: Core, sequence: Sequence, why: str) -> str:
+def _missing_checkpoint(core: Core, sequence: Sequence, why: str) -> str:
     """Describe the missing votes for a checkpoint that blocks further ordering."""
     mask = core.checkpoints.voters_mask(sequence)
     lacking = [id_ for position, id_ in enumerate(core.committee.ids) if not mask >> position & 1]
     more = core.committee.quorum - (core.committee.n - len(lacking))
     votes = (
-        _votes(core, more, "CHECKPOINT", lacking)
+        _votes_text(core, more, "CHECKPOINT", lacking)
         if more > 0
         else "the CHECKPOINTs that it has differ"
     )
     return f"the stable checkpoint {sequence}, {why}: {votes} (rule 10)"
 
 
-def _agreement(core: Core, slot: Slot) -> str:
+def _missing_votes(core: Core, slot: Slot) -> str:
     """Describe the missing votes for the slot's proposal."""
     proposal, committee = slot.pre_prepare, core.committee
     assert proposal is not None
@@ -257,10 +260,10 @@ def _agreement(core: Core, slot: Slot) -> str:
     if agreeing >= needed:
         return f"{place}: it has its {name}s and makes nothing of them ({rule})"
     differ = f"; {_names(others)} voted for another batch" if others else ""
-    return f"{place}: {_votes(core, needed - agreeing, name, lacking)}{differ} ({rule})"
+    return f"{place}: {_votes_text(core, needed - agreeing, name, lacking)}{differ} ({rule})"
 
 
-def _proposal(core: Core, sequence: Sequence) -> str:
+def _missing_proposal(core: Core, sequence: Sequence) -> str:
     """Describe the missing proposal for ``sequence`` and why it is due; empty if none is due."""
     primary = core.committee.primary(core.view)
     place = f"slot {sequence} in view {core.view}"
@@ -273,7 +276,7 @@ def _proposal(core: Core, sequence: Sequence) -> str:
         named = _names(voters[position].sender for position in sorted(voters))
         return f"{place}: the proposal from {primary}, for which {named} voted (rule 3)"
     if later:
-        return f"{place}: the proposal from {primary}, who proposed {_numbers(later)} (rule 6)"
+        return f"{place}: the proposal from {primary}, who proposed {_slots_text(later)} (rule 6)"
     if core.membership.must_fill:
         return f"{place}: a null batch from {primary}; the epoch ends at {core.boundary} (rule 27)"
     return ""
@@ -282,7 +285,7 @@ def _proposal(core: Core, sequence: Sequence) -> str:
 # -- a request (rules 7, 18 and 21) ----------------------------------------------------------
 
 
-def _request(core: Core) -> str:
+def _missing_request(core: Core) -> str:
     """Describe the oldest request that is in no proposal."""
     oldest = core.pool.oldest()
     if not oldest:
@@ -307,7 +310,7 @@ def _unwatched(core: Core) -> bool:
 # -- formatting ------------------------------------------------------------------------
 
 
-def _votes(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
+def _votes_text(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
     """Format missing votes for a stall report: ``2 more COMMITs, with none yet from v1, v2``.
 
     Replicas that have only their own vote all give the same text.
@@ -325,6 +328,6 @@ def _names(ids: Iterable[NodeId]) -> str:
     return ", ".join(names[:MAX_NAMES]) + (f" and {more} more" if more > 0 else "")
 
 
-def _numbers(slots: list[Sequence]) -> str:
+def _slots_text(slots: list[Sequence]) -> str:
     more = f" and {len(slots) - 1} more" if len(slots) > 1 else ""
     return f"slot {slots[0]}{more}"

@@ -67,4 +67,5 @@ KINDS: Final[Mapping[str, Judge]] = {
     "forgotten-commit": _forgotten_commit,
     "contradicted-commit": contradiction(Commit, Prepare),
 }
-"""The verifier of each kind of misbehaviour; forensics finds the last two."""
+"""The verifier of each kind of misbehaviour. The last two kinds are found by the analysis of a fork
+(forensics)."""

@@ -1,6 +1,7 @@
 """A QBFT replica's proposals and votes for the *height* (block number) that is being decided.
 
-A height may take several rounds, which the code calls ``view``, as for PBFT.
+A height may take several rounds, which the code calls ``view``, as for PBFT. Rule numbers refer to
+``consensus/qbft/README.md``.
 """
 
 from __future__ import annotations

@@ -26,7 +26,8 @@ from consensus.raft.messages import AppendEntries, AppendReply, RequestVote, Rpc
 from consensus.types import NodeId, Sequence, View
 
 WATCHED_TIMEOUTS: Final = 16
-"""A pre-candidate's idle period, in minimum election time-outs; enough to measure its traffic."""
+"""The number of minimum election time-outs for which a failing pre-candidate is observed before
+idle time is skipped. Its time-outs vary, so measuring its traffic takes several."""
 
 
 class Requests(Submitter):
@@ -186,7 +187,8 @@ class Replica:
             if core.role is Role.LEADER:
                 for entry in core.log.entries[self.executed + 1 :]:
                     core.env.pool.mark_selected(entry.batch.requests)
-        if self.executed == core.commit_index:  # else a new block could overtake a pending one
+        # Propose only when all committed entries are executed, or a new block could overtake them.
+        if self.executed == core.commit_index:
             core.effects.extend(self._requests.submit_due(now_us))
 
     def _propose(self, _now_us: int, batch: Batch) -> list[Effect]:

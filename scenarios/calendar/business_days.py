@@ -8,8 +8,9 @@ The planned opening of a day (the transaction DAY_OPEN) is 00:00 on its date, an
 next opening stands for its 24 hours. The ledger's date follows as soon as the opening is executed,
 so it lags while the chain is stalled.
 
-If holidays take no time, later dates come earlier in the run. Dates in a scenario allow for the
-holidays that a script adds, but not for the random holidays of the ``market`` workload.
+A holiday takes no virtual time here, so adding one moves all later dates earlier in the run. The
+dates in a scenario take account of the holidays that its script adds, but not of the random ones of
+the ``market`` workload.
 """
 
 from __future__ import annotations
@@ -31,8 +32,8 @@ TICK: Final = datetime.timedelta(microseconds=1)
 LAST_DAY: Final = datetime.date(9998, 12, 31)
 """Later dates are out of range, so that a search for the next business day can't overflow."""
 _MAX_DAYS: Final = 10**9
-"""A cap on the numbers of days. Days of 24 hours would overflow 63 bits of microseconds sooner, so
-only tiny compressed days reach it."""
+"""A cap on day numbers, which bounds the search for a date. Only very short compressed days reach
+it."""
 
 
 class DayGrid:
@@ -73,11 +74,12 @@ class DayGrid:
         return self.number_at(at_us - 1) + 1 if at_us > self.openings_us[0] else 0
 
     def __contains__(self, at_us: int) -> bool:
-        """Whether a time belongs to a business day."""
+        """Whether a time belongs to a business day. Always true here; ``real_weeks`` overrides
+        it."""
         return True
 
     def within(self, from_us: int, until_us: int) -> int:
-        """The part of a period that belongs to business days."""
+        """The length of the part of a period that belongs to business days; here, all of it."""
         return until_us - from_us
 
 
@@ -136,8 +138,8 @@ class Timetable(DayGrid):
         """
         day, start_us, length_us = self.day_at(at_us)
         passed_us = max(0, at_us - start_us)
-        # The clock times from ``low`` up to ``high`` fall into this virtual microsecond. ``-(-a //
-        # b)`` divides and rounds up, and ``PPM`` serves as the microseconds in a second.
+        # The clock times from ``low`` up to ``high`` fall into this virtual microsecond.
+        # The negations make each division round up, and ``PPM`` is the microseconds in a second.
         low, high = (-(-us * CLOCK_DAY_US // length_us) for us in (passed_us, passed_us + 1))
         second = -(-low // PPM) * PPM
         clock_us = second if second < high else min(low, high - 1)

@@ -73,8 +73,11 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
                 yield Submission.of(at_us + self.fx_after, sbp, fix)
 
     def _daily_rates(self, scripted: Rates, context: Context) -> Iterator[list[tuple[str, int]]]:
-        """For each business day, the (currency, rate in 10^-4) to fix. A scripted rate takes the
-        place of that day's fixing, and stays until the next change."""
+        """Yield, for each business day, the (currency, rate in 10^-4) pairs to publish.
+
+        If a script publishes a rate on some day, this workload skips that currency on that day. It
+        then repeats the script's rate until the next of ``rate_changes``.
+        """
         stated = rates_per_usd(self.pkr_per_usd, self.per_usd)
         rates = {code: ten_thousandths(rate) for code, rate in stated}
         changes = deque(self.rate_changes or ())
@@ -88,13 +91,14 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
             rates = {code: scripted.get((date, code), rate) for code, rate in rates.items()}
 
     def scripted_rates(self, context: Context) -> Rates:
-        """The rates that a script has the central bank fix, for the days and currencies for which
-        this workload would fix one too."""
+        """The rates that scripts publish in the central bank's name, where they compete with one
+        that this workload would publish for the same day and currency."""
         scripts = (load for load in context.workloads if isinstance(load, Script))
         steps = [step for script in scripts for step in script.steps if step.tx == "FX_FIX"]
         if not steps:
             return {}
         days = islice(context.days(self.start), self.count)
+        # (date, currency) -> the time at which that day opens, for each rate of this workload.
         begins_us = {
             (date, code): at_us
             for (at_us, date), rates in zip(days, self._daily_rates({}, context), strict=False)

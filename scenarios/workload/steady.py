@@ -78,12 +78,12 @@ class Steady(Workload, frozen=True, kw_only=True):
         self, hours: OpeningHours | None, weeks: RealWeeks | None
     ) -> Iterator[tuple[int, int]]:
         """Yield the ``periods``, for a caller that doesn't need all of them."""
-        opened = hours if hours and self.within_hours else weeks
-        if opened is None:
+        open_times = hours if hours and self.within_hours else weeks
+        if open_times is None:
             yield self.start, self.stop
             return
         # Each period ends early enough for its last trade to finish before the close.
-        for from_us, until_us in opened.periods(self.start, self.stop + self.lasts_us):
+        for from_us, until_us in open_times.periods(self.start, self.stop + self.lasts_us):
             if from_us < until_us - self.lasts_us:
                 yield from_us, until_us - self.lasts_us
 
@@ -106,10 +106,8 @@ class Steady(Workload, frozen=True, kw_only=True):
         even = self.even_times(context.hours, context.real_weeks)
         if self.arrivals != "random":
             return even
-        stream, periods = (
-            context.stream("arrivals"),
-            self.periods(context.hours, context.real_weeks),
-        )
+        stream = context.stream("arrivals")
+        periods = self.periods(context.hours, context.real_weeks)
         length_us = total_us(periods)
         return placed(sorted(stream.below(length_us) for _ in even), periods)
 

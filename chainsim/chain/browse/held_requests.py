@@ -42,11 +42,12 @@ def holds(source: Source, until_us: int) -> dict[RequestRow, str]:
             if not (request := requests.get((record.node, record.ticket))):
                 continue
             awaited = []
-            if party := absentee_of_step.get(record.step) or absentee_of_step.get(
-                record.waited_for
-            ):
+            # An absent node holds up a step directly, or through the step that it waited for.
+            party = absentee_of_step.get(record.step) or absentee_of_step.get(record.waited_for)
+            if party:
                 awaited.append(f"for the {party}")
             if earlier := request_of_step.get(record.waited_for):
                 awaited.append(f"for the step {earlier.party}#{earlier.number} ({earlier.type})")
-            request_of_step[record.step], phrases[request] = request, " and ".join(awaited)
+            request_of_step[record.step] = request
+            phrases[request] = " and ".join(awaited)
     return phrases

@@ -3,6 +3,8 @@
 A quorum is *live* while its members are honest and running, and no fault impairs their machines or
 the links between them. An *impaired* link is unreliable, and a *cut* one carries nothing. With
 gossip, a path through other members replaces a link. An *entry node* relays a client's requests.
+The methods ``node_changed``, ``disqualified`` and ``impairments_changed`` take the run's trace
+records.
 """
 
 from __future__ import annotations
@@ -70,6 +72,7 @@ class Connectivity:
         """The message types that each impaired (sender, receiver) may lose; None means all."""
         self._node_since: dict[NodeId, int] = {}
         self._link_since: dict[_Link, int] = {}
+        """When each link last became impaired or was repaired."""
         self._quorums: tuple[Quorum, ...] | None = None
         self.changed_us = 0
         """Time of the last change to any process or impairment."""
@@ -91,6 +94,7 @@ class Connectivity:
         self._changed(record.at_us)
 
     def disqualified(self, record: Disqualified) -> None:
+        """Notes that a validator can't vote because its state is wrong, or that it can again."""
         if record.state:
             self.diverged[record.node] = record.state
         else:
@@ -158,8 +162,8 @@ class Connectivity:
         return node in self.running and peers >= needed
 
     def honest_entry_nodes(self, client: NodeId) -> list[NodeId]:
-        """The entry nodes of a client that the protocol can be held to; a Byzantine one may ignore
-        its clients for ever."""
+        """The honest entry nodes of a client. Only these give a guarantee, because a Byzantine one
+        may ignore its clients for ever."""
         return [node for node in self._entry_nodes.get(client, ()) if node in self._honest]
 
     def is_lost(self, client: NodeId) -> bool:
@@ -179,8 +183,11 @@ class Connectivity:
         )
 
     def may_have_quorum(self) -> bool:
-        """Whether a quorum of running members each hears from a quorum. If only crashes are
-        tolerated, followers needn't hear each other, so one such member is enough."""
+        """Whether enough running members to form a quorum each receive messages from a quorum.
+
+        In a crash-tolerant protocol, followers needn't hear each other. So one member that is
+        linked to a quorum is enough.
+        """
         running, quorum = self._running_members(), self.committee.quorum
         unheard = Counter(to for sender, to in self._unbridged() if sender in running)
         if self.committee.fault_model == "crash":
@@ -193,7 +200,8 @@ class Connectivity:
         return _clique(self._running_members(), {_link(*link) for link in self._unbridged()})
 
     def main_group(self) -> frozenset[NodeId]:
-        """Like ``largest_group``, but a tie goes against the validators that a cut isolates."""
+        """Like ``largest_group``, but of two equally large groups, prefers the one without the
+        validators that a fault isolates."""
         cut = self._unbridged()
         inside = self._running_members() - outside(self.committee.ids, cut)
         return max(_clique(inside, set(starmap(_link, cut))), self.largest_group(), key=len)
@@ -236,17 +244,18 @@ class Connectivity:
         return [node for node in outside if any((node, to) not in self._cut for to in group)]
 
     def best_effort(self) -> Quorum:
-        """The largest connected group of validators and those that can reach it, healthy or not."""
+        """A stand-in for a live quorum when there is none: the largest connected group of running
+        validators, healthy or not, and the validators whose messages reach it."""
         group = self.largest_group()
         failed = self._failed_leaders(_clique(self._healthy_members(), self._impaired))
         spare = self.committee.n - self.committee.quorum
         return Quorum(self.changed_us, group.union(self.interfering(group)), min(failed, spare))
 
     def connected_since(self, node: NodeId, quorum: Quorum) -> int | None:
-        """Since when the node has been healthy and linked to enough members of the quorum. A client
-        with entry nodes needs a link to an honest one that is."""
+        """The time since which the node has been healthy and linked to enough members of the
+        quorum; None if it is not now. A client with entry nodes is connected through them."""
         if node in self._entry_nodes:
-            return self._entered_since(node, quorum)
+            return self._connected_via_entry_since(node, quorum)
         links = [_link(node, member) for member in quorum.members if member != node]
         times = sorted(
             self._link_since.get(link, 0) for link in links if link not in self._impaired
@@ -256,11 +265,11 @@ class Connectivity:
             return None
         return max(quorum.since_us, self.since_us(node), *times[:needed])
 
-    def _entered_since(self, client: NodeId, quorum: Quorum) -> int | None:
+    def _connected_via_entry_since(self, client: NodeId, quorum: Quorum) -> int | None:
         times = []
         for node in self.honest_entry_nodes(client):
             link, node_us = _link(client, node), self.connected_since(node, quorum)
-            # A cut counts as an impairment only once it has stopped a message.
+            # Test for cuts too: a cut link is listed as impaired only once it has lost a message.
             is_linked = self.is_clear(client, node) and self.is_reachable(node)
             if node_us is not None and is_linked:
                 times.append(max(node_us, self._link_since.get(link, 0), self.since_us(client)))
@@ -278,6 +287,8 @@ class Connectivity:
         links = {
             link: at_us for link, at_us in self._link_since.items() if healthy.issuperset(link)
         }
+        # Go through the times of change, oldest first. At each, take the nodes and links that have
+        # been healthy ever since, and yield their largest group if it beats the previous one.
         size = self.committee.quorum - 1
         for at_us in sorted({*map(self.since_us, healthy), *links.values()}):
             nodes = [node for node in healthy if self.since_us(node) <= at_us]
@@ -307,14 +318,14 @@ class Connectivity:
 
     def _failed_leaders(self, members: Collection[NodeId]) -> int:
         """The most consecutive views whose leaders are not among ``members``."""
-        turns = self._turns()
+        turns = self._leader_order()
         longest = run = 0
         for node in turns:
             run = 0 if node in members else run + 1
             longest = max(longest, run)
         return longest if longest < len(turns) else len(self.committee.leaders)
 
-    def _turns(self) -> Sequence[NodeId]:
+    def _leader_order(self) -> Sequence[NodeId]:
         """The leaders of the first views. The usual order is listed twice, to include the sequences
         of leaders that wrap around its end."""
         committee = self.committee

@@ -32,7 +32,8 @@ GRACE_INTERVALS: Final = 4
 """For how many status intervals (periods of the STATUS heartbeat) a variant may hold messages back,
 for example to batch them."""
 REPEATED: Final = 2
-"""How many missed steps count as harm. A single one is like a lost message, which is harmless."""
+"""The number of missed blocks, checkpoints or view changes (*steps*) that counts as harm. Missing
+just one is like losing a message, which is harmless."""
 
 
 class Omitted(NamedTuple):
@@ -78,13 +79,15 @@ class Harm:
         view, sequence = message.slot()
         is_step = isinstance(message, Proposal | Vote | Checkpoint)
         finished = core.stable if isinstance(message, Checkpoint) else core.executed
-        # A Byzantine leader can leave a validator with too few votes to act on.
+        # Count only under an honest leader. A Byzantine one could make a correct validator miss the
+        # step too, by leaving it with too few votes.
         if is_step and sequence > finished and core.leader in self._context.honest:
             omission.steps.setdefault(sequence, now_us)
         is_call = isinstance(message, self._context.protocol.changes)
         if is_call and omission.is_withheld:
             omission.unsent_call = Omitted(message, now_us)
-        # A leader opens its view with the calls of others, and leads it with its own proposals.
+        # To lead, a validator must receive the others' calls for its view, and send its own
+        # NEW-VIEW and proposals.
         is_for_leading = (
             isinstance(message, Proposal | NewView) if omission.is_withheld else is_call
         )
@@ -113,7 +116,7 @@ class Harm:
             omission.unsent_call = None
         led = omission.as_leader
         if led is not None and self._views_beyond(led.message, record) > 0:
-            # An operator can end the view of a leader that is only waiting.
+            # Don't blame the leader if an operator has asked for a view change since then.
             states = self._cluster.validators.values()
             if all(state.asked_us <= led.at_us for state in states):
                 omission.lost_view_us = led.at_us

@@ -1,4 +1,4 @@
-"""Finds a primary that stays although it leaves out a client's oldest request (PBFT rule 18).
+"""Finds a primary that keeps skipping a client's oldest request but isn't replaced (PBFT rule 18).
 
 A request is *overtaken* when a block contains a later request of the same client. The general
 liveness deadline allows for failed leaders and for catching up, but neither excuses a working
@@ -93,8 +93,11 @@ class OvertakenRequests(Rules):
                 self._first.setdefault(client, finding)
 
     def _ready_us(self, client: NodeId, request: Overtaken, quorum: Quorum) -> int | None:
-        """The time since which the client can reach the quorum, and nothing has restarted or
-        suspended the members' timers for the request; None if that is not so now."""
+        """The time from which the deadline may count; None if it can't count at present.
+
+        From that time on, the client has been able to reach the quorum, and no member has had a
+        reason to restart its timer, such as entering a view or catching up.
+        """
         cluster = self._cluster
         if not all(map(cluster.has_reliable_timers, (client, *quorum.members))):
             return None

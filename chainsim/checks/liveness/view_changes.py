@@ -53,10 +53,12 @@ class NeedlessViewChanges(ClusterCheck):
         super().__init__(context, cluster)
         self._pending = PendingWork(self.cluster)
         self._last: dict[NodeId, Record] = {}
-        """Each validator's latest event. A timer is a cause only directly after it expires."""
+        """Each validator's latest event. A timer justifies a view change only if its expiry is the
+        event directly before that change."""
         self._changes = 0
         cluster, profile = self.cluster, profile_of(context.protocol)
         judge, bound = profile.changes, profile.bound(cluster)
+        # The judge knows the protocol's valid causes. Without one, this check gives no verdict.
         self._judge: Final = judge(cluster, bound, self._pending) if judge else None
         if self._judge:
             cluster.before_view_change.append(self._on_view_change)
@@ -79,7 +81,8 @@ class NeedlessViewChanges(ClusterCheck):
         assert self._judge
         self._changes += 1
         last = self._last.pop(record.node, None)
-        # Ask even about a requested change: the judge must learn who has left, as others may join.
+        # Call the judge even for a change that an operator requested. It must record that this
+        # validator left, because f+1 departures justify those of the others.
         why = self._judge.objection(record, last)
         if why and not _was_requested(record, last):
             cause = record.cause or "no cause given"

@@ -7,6 +7,8 @@ delivery, the redemption cash replaces them in the trade (ledger invariant 5).
 
 Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
+``books`` is the checks' own copy of the ledger's state, and an ``AuditStep`` is the audit of one
+transaction.
 """
 
 from __future__ import annotations
@@ -65,17 +67,19 @@ class DeliveryVersusPayment(MoneyProperty):
             }
             for key in sorted({*held, *expected}):
                 if held.get(key, 0) != expected[key]:
-                    stored, right = (
+                    stored, due = (
                         self.shown(side.get(key, 0), key[1]) for side in (held, expected)
                     )
                     what = Text("ends with {} reserved in {}, but ", stored, key[0])
-                    what += f"live instructions hold {right}: stranded"
+                    what += f"live instructions hold {due}: stranded"
                     self.fail(end.at_us, node, ledger.height, what, STRANDED)
 
     def empty(self) -> str:
+        """The reason why the check had nothing to judge; empty if it had something."""
         return "" if self.books.trade_ids else "no trade was proposed"
 
     def held(self) -> str:
+        """The summary to show if the check passed."""
         counts = self.books.counts
         reserved = sum(trade.accepted for trade in self.books.trades.values())
         return (
@@ -94,6 +98,7 @@ def release(step: AuditStep, trade: Trade) -> None:
 
 
 def _live(books: Books, id_: str) -> Trade:
+    """The open trade with this id. Raises ``Unknown`` if there is none."""
     if id_ not in books.trades:
         raise Unknown(f"succeeded without a live instruction {id_}")
     return books.trades[id_]
@@ -104,7 +109,7 @@ def _accounts(books: Books, trade: Trade) -> list[Account]:
     return [books.account(id_) for leg in trade.legs for id_ in (leg.source, leg.target)]
 
 
-def _by_a_side(step: AuditStep, trade: Trade) -> Objections:
+def _sent_by_trader(step: AuditStep, trade: Trade) -> Objections:
     if step.sender not in (trade.proposer, trade.counterparty):
         yield Objection(CONSENT, "the sender is not a side of {}", trade.id)
 
@@ -131,6 +136,7 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
         priced_on=books.price_days.get(body),
     )
     if trade.due and sold.asset in books.securities:
+        # The settlement date decides which coupon is the first that the buyer gets.
         trade.cum = books.cum(books.securities[sold.asset].terms, trade.due)
     if body.id in books.trade_ids:
         yield Objection(DVP, "instruction {} exists", body.id)
@@ -145,15 +151,15 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
         yield Objection(DVP, "the trade is not of securities or another currency against cash")
     yield from may_agree(step, trade)
     yield from eligibility.whole_units(books, sold.asset, sold.amount)
-    delivers, receives, pays, is_paid = accounts = _accounts(books, trade)
-    seller, buyer = delivers.owner, pays.owner
+    seller_bonds, buyer_bonds, buyer_cash, seller_cash = accounts = _accounts(books, trade)
+    seller, buyer = seller_bonds.owner, buyer_cash.owner
     if {seller, buyer} != {step.sender, body.counterparty}:
         yield Objection(CONSENT, "the sender and the counterparty don't own the debited accounts")
-    if seller == buyer or (receives.owner, is_paid.owner) != (buyer, seller):
+    if seller == buyer or (buyer_bonds.owner, seller_cash.owner) != (buyer, seller):
         yield Objection(DVP, "a leg doesn't go from one party of the trade to the other")
     yield from eligibility.verified(books, *accounts)
-    yield from eligibility.may_receive(books, receives)
-    yield from eligibility.may_receive(books, is_paid)
+    yield from eligibility.may_receive(books, buyer_bonds)
+    yield from eligibility.may_receive(books, seller_cash)
 
 
 def _accept(step: AuditStep, body: DvpAccept) -> Objections:
@@ -195,7 +201,7 @@ def _settle(step: AuditStep, body: DvpSettle) -> Objections:
     if step.succeeded:
         books.end_trade(trade)
         books.counts["settled"] += 1
-    yield from _by_a_side(step, trade)
+    yield from _sent_by_trader(step, trade)
     yield from deliver(step, trade)
 
 
@@ -222,14 +228,16 @@ def deliver(step: AuditStep, trade: Trade) -> Objections:
         step.post(leg.source, asset, -amount, "reserved")
         step.post(leg.target, asset, amount)
     legs = {Posting(*key, delta) for key, delta in step.expected.items()}
+    # A settlement may also pass coupons from the seller to the buyer. If both legs were posted
+    # correctly, any wrong posting concerns those coupons, so the entitlements check reports it.
     if coupon_books.claimed(books, trade) and legs.issubset(step.receipt.postings):
-        step.judged_by = ENTITLEMENTS  # only the coupons that pass to the buyer can be wrong
+        step.judged_by = ENTITLEMENTS
     yield from coupon_books.pass_on(step, trade)
 
 
 def _cancel(step: AuditStep, body: DvpCancel) -> Objections:
     trade = _live(step.books, body.id)
-    yield from _by_a_side(step, trade)
+    yield from _sent_by_trader(step, trade)
     release(step, trade)
 
 

@@ -9,6 +9,8 @@ it buys (nodes/ledger/README.md, "Fixed-price offers").
 
 Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
+``books`` is the checks' own copy of the ledger's state, and ``books.rules`` has the features of the
+chain's version of the ledger rules.
 """
 
 from __future__ import annotations
@@ -91,7 +93,7 @@ def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
 
 def _takes_orders(books: Books, body: OfferOpen) -> bool:
     """Whether today is a day on which an offer may open and take orders."""
-    if body.direct:  # takes orders on its settlement date and the next business day
+    if body.direct:  # A direct sale takes orders on its settlement date and the next business day.
         return books.day(-1) <= body.settlement_date <= books.day()
     return books.day() < body.settlement_date
 
@@ -203,7 +205,7 @@ def _close(step: AuditStep, body: OfferClose) -> Objections:
         offer.status = "CANCELLED" if body.cancel else "CLOSED"
         offer.was_closed |= not body.cancel
         if not body.cancel and step.books.rules.largest_remainders:
-            offer.raised = _raised(offer)
+            offer.raised = _rounded_up(offer)
 
 
 def _exact_units(offer: Offer, account: str) -> Fraction:
@@ -212,7 +214,7 @@ def _exact_units(offer: Offer, account: str) -> Fraction:
     return Fraction(offer.orders[account].face * size, max(size, offer.demand) * unit)
 
 
-def _raised(offer: Offer) -> set[str]:
+def _rounded_up(offer: Offer) -> set[str]:
     """The accounts whose orders are rounded up: those with the largest fractions of a unit."""
     demand = max(offer.terms.amount.amount, offer.demand)
     parts = {account: int(_exact_units(offer, account) % 1 * demand) for account in offer.orders}
@@ -222,7 +224,9 @@ def _raised(offer: Offer) -> set[str]:
 def _allotments(offer: Offer, accounts: list[str]) -> Iterator[tuple[str, int]]:
     """Yield (account, face value allotted) for an offer's orders, scaled if oversubscribed."""
     unit, size = offer.security.terms.denomination, offer.terms.amount.amount
-    raised = _raised(offer) if offer.status == "OPEN" and offer.cum.binds else offer.raised
+    # From rules version 3 (``cum.binds``), the orders with the largest remainders are rounded up.
+    # An offer that is still open has not recorded them yet.
+    raised = _rounded_up(offer) if offer.status == "OPEN" and offer.cum.binds else offer.raised
     if raised is not None:
         for account in accounts:
             yield account, (floor(_exact_units(offer, account)) + (account in raised)) * unit
@@ -248,6 +252,7 @@ def shares(offer: Offer, accounts: list[str]) -> Iterator[Share]:
 
 
 def _has_matured(books: Books, offer: Offer) -> bool:
+    """Whether the series has reached its maturity date, or an earlier day on which it is repaid."""
     series = offer.security.terms
     end = series.maturity_date
     if series.terms:
@@ -256,7 +261,8 @@ def _has_matured(books: Books, offer: Offer) -> bool:
 
 
 def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
-    """Whether the allotment of ``face`` to the order of account ``source`` must lapse."""
+    """Whether the allotment of ``face`` to the order of account ``source`` must lapse. ``issued``
+    is the face value that this page has already settled."""
     books, target = step.books, offer.orders[source].target
     if _has_matured(books, offer) or books.is_frozen(source):
         return True
@@ -273,11 +279,11 @@ def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) 
     )
 
 
-def _whole(books: Books, offer: Offer) -> int | None:
+def _limit_base(books: Books, offer: Offer) -> int | None:
     """The amount that counts as 100 % for the limits on holders; None if no limit applies.
 
-    It is the supply plus all that the offer has yet to allot. The first page under a limit fixes
-    it, so that the size of the pages doesn't matter.
+    It is the supply plus all that the offer has yet to allot. It is computed once, at the first
+    page to which a limit applies, so that the size of the pages doesn't matter.
     """
     if offer.whole is not None or offer.terms.buyback or offer.security.census is None:
         return offer.whole
@@ -286,12 +292,15 @@ def _whole(books: Books, offer: Offer) -> int | None:
 
 
 def _settle(step: AuditStep, body: OfferSettle) -> Objections:
+    """Audit one page of an offer's settlement: release each order's reservation, and exchange the
+    allotted securities for cash, unless the allotment lapses."""
     books = step.books
     offer = _offer(books, body.offer)
     security, series, due = offer.security, offer.security.terms, offer.terms.settlement_date
     if offer.status != "CANCELLED" and (offer.status != "CLOSED" or books.day() < due):
         yield Objection(OFFERS, "the offer is {}, and settles on {}", offer.status, due)
-    if offer.status != "CANCELLED" and not _has_matured(books, offer):  # or else it only refunds
+    # A cancelled or matured offer only refunds, so a halt of the series doesn't stop it.
+    if offer.status != "CANCELLED" and not _has_matured(books, offer):
         yield from halts.not_halted(books, series.id)
     page, treasury = list(islice(offer.orders, body.limit)), series.issuer_account
     settled = paid = 0
@@ -299,8 +308,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     clean = clean_price(books, offer.terms)
     ended = offer.ended if step.succeeded else []
     is_cancelled = offer.status == "CANCELLED"
-    whole = _whole(books, offer)
-    limits = holder_limits.Issue(books, security, whole or 0)
+    limit_base = _limit_base(books, offer)
+    limits = holder_limits.Issue(books, security, limit_base or 0)
     for share in shares(offer, page):
         source, placed = share.source, offer.orders[share.source]
         step.shift(source, placed.asset, placed.reserved, "reserved", "free")
@@ -341,7 +350,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         step.unit_cents = securities.unit_cents(books, security)
         yield from programme_cap.fits(step, settled, len(page))
     if step.succeeded:
-        offer.whole = whole
+        offer.whole = limit_base
         offer.served += sum(offer.orders.pop(source).face for source in page)
         offer.status = offer.status if offer.orders else "SETTLED"
     step.results.update(orders=len(page), status=offer.status)

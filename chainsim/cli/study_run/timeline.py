@@ -1,8 +1,11 @@
 """``chainsim replay --timeline``: finds the timeline of a run, filters it and prints it.
 
 A *timeline* lists a run's events (*steps*) in order, with one *lane* for each validator. By default
-it is shortened to the steps that lead to the first violation. ``ends`` are the conflicting steps in
-which such a violation ends. A run of the protocol alone has an *account*: a recorded story.
+it is shortened to the steps that lead to the first violation. If that violation is a conflict, such
+as two different blocks at one height, ``ends`` are the conflicting steps.
+
+A scenario with a ``schedule`` runs the protocol without a ledger. Its summary already has a written
+description of each step (its *account*), which is printed unless the user gives a filter.
 """
 
 from __future__ import annotations
@@ -58,7 +61,7 @@ def show_timeline(
         raise Refused(f"--since, --until: {error}") from None
     timeline, summary, code = _obtain(folder, until_us)
     steps = timeline.steps
-    # A timeline that is cut may have no step of some validators.
+    # Add the scenario's validators, because a truncated timeline may have no step for some of them.
     lanes = sorted(
         {step.lane for step in steps} - {""} | {validator.id for validator in scenario.validators}
     )
@@ -95,7 +98,8 @@ def show_timeline(
         "… a cut. See more with --node, --index, --since and --until, or everything with --all."
     )
     head = [line for note in notes for line in textwrap.wrap(harmless(note), width)]
-    # After a replay that diverged, the stored block may not be the one that the steps decide.
+    # Show the stored block only if any replay matched the run. Otherwise the steps may have decided
+    # a different block.
     if index and code == ExitCode.OK and scenario.schedule is None:
         head = [*_transactions(folder, index, width, everything=everything), "", *head]
     output.write("".join(f"{line}\n" for line in (*head, "", *body)))

@@ -54,7 +54,7 @@ class AutoPace:
     def stretch(self, now_ns: int) -> Stretch:
         """The pace from the run's present time on, at wall-clock time ``now_ns``."""
         run, now_us, end_us = self._run, self._run.now_us, self._run.scenario.duration
-        self._notice(now_ns)
+        self._slow_down_for_new_events(now_ns)
         if now_ns < self._slow_until_ns:
             return Stretch(SLOW, f"slow: {self._cause}", end_us)
         times_us = self._planned_us()
@@ -76,7 +76,7 @@ class AutoPace:
         extension_us = self._run.scenario.calendar.extension or 0
         return close_us <= self._run.now_us < hours.extended(close_us, extension_us)
 
-    def _notice(self, now_ns: int) -> None:
+    def _slow_down_for_new_events(self, now_ns: int) -> None:
         """Starts a slow stretch if a notable event has happened since the last call."""
         model, now_us = self._run.model, self._run.now_us
         for at_us in model.notable[self._seen :]:

@@ -24,7 +24,11 @@ from scenarios.values.units import UnitError
 
 
 class Player:
-    """Decides when a run advances and when it stops; ``say`` receives messages for the user."""
+    """Decides when a run advances and when it stops; ``say`` receives messages for the user.
+
+    ``speed`` is in virtual seconds per second, and None is as fast as possible. With ``AUTOMATIC``,
+    a long run with 24-hour days chooses its own speed for each period.
+    """
 
     def __init__(self, run: LiveRun, speed: int | None, say: Callable[[str], None]) -> None:
         self.run: Final = run
@@ -32,9 +36,9 @@ class Player:
         has_hours = run.model.info.clock.is_real and is_long(run.scenario)
         self.auto = AutoPace(run) if speed == AUTOMATIC and has_hours else None
         self.stretch = ""
-        """The description of the automatic pace; empty at a fixed speed."""
+        """The text that describes the current automatic speed; empty at a fixed speed."""
         self.is_behind = False
-        """Whether the last tick ended before the run had caught up with its pace."""
+        """Whether the last tick ran out of time, so that the run is slower than its set speed."""
         self.playing = True
         self.breakpoint = ""
         """The breakpoint as the user typed it; empty if there is none."""
@@ -89,7 +93,7 @@ class Player:
         return until_us if target_us is None else min(target_us, until_us)
 
     def _arrived(self, back: bool) -> None:
-        """Ends a seek. A forward one leaves the run paused; one ``back`` resumes as it was."""
+        """Ends a seek. A forward seek pauses the run, and a backward one keeps its state."""
         if self.auto:
             self.auto.forget()
         if self.run.halted_by is not None:
@@ -110,6 +114,7 @@ class Player:
         self.run.halted_by = None
 
     def _note_violations(self) -> None:
+        """Passes the first violation of each check to the dashboard's model."""
         run = self.run
         run.simulation.suite.catch_up()
         for check in run.simulation.suite.checks:
@@ -198,6 +203,7 @@ class Player:
             self._say(self.run.model.info.say("no earlier fault, view change or violation"))
 
     def _run_until(self, condition: Condition) -> None:
+        """Runs at full speed until a trace record meets ``condition``, or the run ends."""
         if self.run.over:
             self._say("the run is over")
             return
@@ -242,13 +248,14 @@ class Player:
         self._say(f"stops at: {text}" if text else "breakpoint cleared")
 
     def _parse(self, text: str, names: tuple[str, ...]) -> Condition:
+        """Turns a breakpoint into a test of trace records. ``names`` are the known node ids."""
         if text != "violation":
             return breakpoints.parse(text, names, self.run.model.info.protocol.words)
         broken = self._violation_count()
         return lambda _: self._violation_count() > broken
 
     def _stop_once(self, condition: Condition | None) -> None:
-        """Sets the condition that applies once, and makes the run stop at it or the breakpoint."""
+        """Makes the run stop at ``condition`` or at the breakpoint; None leaves only the latter."""
         self._once = condition
         tests = [test for test in (self._once, self._break) if test is not None]
         self.run.stop_when = (lambda r: any(test(r) for test in tests)) if tests else None

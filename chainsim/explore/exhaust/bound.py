@@ -138,7 +138,8 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
     )
     committee, protocol = genesis.committee, scenario.consensus.protocol
     leader = declaration_of(protocol).leader_of
-    # A batch names its proposer where the next leader depends on that.
+    # In some protocols the next leader depends on who proposed the last block. Only then must a
+    # batch name its proposer.
     first = leader(committee, 0)
     proposer = first if leader(committee, 0, first) != first else ""
     return Setting(

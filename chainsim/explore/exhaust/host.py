@@ -1,5 +1,4 @@
-"""Runs one real replica for the model checker, with a clock, timers and a running hash as its
-ledger.
+"""Runs one real replica for the model checker, with a simple clock, timers and no real ledger.
 
 The host feeds the replica the events that the search chooses. It records what the replica sends,
 prepares and executes, and notices violations that show in one replica alone. A *slot* is the place,
@@ -60,16 +59,21 @@ class ReplicaHost:
         self._setting: Final = setting
         self.pool: Final = Mempool()
         declared = declaration_of(setting.protocol)
-        self._guarded: Final[tuple[type[Message], ...]] = (
+        self._signed_once: Final[tuple[type[Message], ...]] = (
             declared.proposal,
             *declared.votes,
             *declared.changes,
             Checkpoint,
         )
         """Message types that an honest replica signs at most once per slot (PBFT rule 24)."""
-        self._carried: Final[tuple[type[Message], ...]] = (*self._guarded, FetchBatch, BatchReply)
-        """Message types that the search delivers. Requests are preloaded, and STATUS and
-        retransmissions add nothing, because a sent message stays deliverable."""
+        self._delivered: Final[tuple[type[Message], ...]] = (
+            *self._signed_once,
+            FetchBatch,
+            BatchReply,
+        )
+        """Message types that the search delivers. It leaves out requests, which replicas get at the
+        start. It also leaves out STATUS, which only causes resends: the search can deliver a sent
+        message at any later time anyway."""
         self.replica: Final[Any] = find_protocol(setting.protocol)(
             Environment(
                 id=name,
@@ -85,7 +89,7 @@ class ReplicaHost:
         self.now_us = 0
         self.fired = 0
         """The number of timers that have fired."""
-        self._order: Final = nodes.host.EffectHost(nodes.host.Disk())
+        self._effect_host: Final = nodes.host.EffectHost(nodes.host.Disk())
         """Applies effects in order. Replicas never crash here, so no effect waits for the disk."""
         self.sent: list[Sent] = []
         self.prepared: dict[tuple[int, int], bytes] = {}
@@ -98,8 +102,8 @@ class ReplicaHost:
         self._statements: dict[tuple[str, int, int], bytes] = {}
         """The digest that this replica has signed for each message type and slot."""
         self._handle(Boot(0))
-        # Without time-outs only the first primary needs the requests; the others' timers can't
-        # fire.
+        # A backup needs the requests only to start its timers. So if the search allows no
+        # time-outs, only the first primary gets them.
         if bound.timeouts or setting.primary(0) == name:
             for request in setting.requests:
                 self.receive(request)
@@ -111,12 +115,12 @@ class ReplicaHost:
     @property
     def timers(self) -> dict[str, int]:
         """The expiry times of the replica's running request and new-view timers, by name."""
-        due_us = self._order.timers.due_us
+        due_us = self._effect_host.timers.due_us
         return {name: due_us[key] for name, key in self._deadlines.items()}
 
     @property
     def _deadlines(self) -> dict[str, TimerKey]:
-        return {key[0]: key for key in self._order.timers.due_us if key[0] in DEADLINES}
+        return {key[0]: key for key in self._effect_host.timers.due_us if key[0] in DEADLINES}
 
     def receive(self, message: Message) -> None:
         self._handle(Receive(self.now_us, message))
@@ -124,12 +128,12 @@ class ReplicaHost:
     def fire(self, timer: str) -> None:
         """Advance the clock to the timer's expiry, and fire the timer."""
         key = self._deadlines[timer]
-        self.now_us = max(self.now_us, self._order.timers.due_us.pop(key))
+        self.now_us = max(self.now_us, self._effect_host.timers.due_us.pop(key))
         self.fired += 1
         self._handle(TimerFired(self.now_us, key))
 
     def _handle(self, event: Event) -> None:
-        for effect in self._order.apply(self.now_us, self.replica.handle(event)):
+        for effect in self._effect_host.apply(self.now_us, self.replica.handle(event)):
             self._apply(effect)
 
     def _apply(self, effect: Effect) -> None:
@@ -141,21 +145,24 @@ class ReplicaHost:
             case Milestone():
                 self._reached(effect)
             case Report(misbehaviour):
-                if misbehaviour.culprit not in self._bound.hostile and not self._conflict(effect):
+                if misbehaviour.culprit not in self._bound.hostile and not self._conflicts(effect):
                     self.fault = f"{self.name} accuses {misbehaviour.culprit}, which is honest"
             case Deliver():
                 self._execute(effect)
 
-    def _conflict(self, report: Report) -> bool:
-        """Whether a misbehaviour report shows two different messages for one slot. The search
-        ignores such reports, because merged states can cause false ones; ``_send`` detects real
-        conflicts."""
+    def _conflicts(self, report: Report) -> bool:
+        """Whether a misbehaviour report shows two different messages for one slot.
+
+        The search merges equivalent states, so a replica may get messages from two different
+        histories of an honest sender, and report it falsely. Such reports are therefore ignored.
+        ``_send`` detects real conflicts at the sender.
+        """
         first, second = report.misbehaviour.first, report.misbehaviour.second
         one, other = (
             getattr(message, "digest", message.digest_bytes) for message in (first, second)
         )
         same_slot = (first.TYPE, first.slot()) == (second.TYPE, second.slot())
-        return isinstance(first, self._guarded) and same_slot and one != other
+        return isinstance(first, self._signed_once) and same_slot and one != other
 
     def _reached(self, milestone: Milestone) -> None:
         self.progress += 1
@@ -165,22 +172,22 @@ class ReplicaHost:
             self.fault = f"{self.name} stops: {milestone.cause}"
 
     def _send(self, message: Message, to: tuple[str, ...]) -> None:
-        if not isinstance(message, self._carried):
+        if not isinstance(message, self._delivered):
             return
         self.progress += 1
         self.sent.append((message, to))
-        if message.sender == self.name and isinstance(message, self._guarded):
+        if message.sender == self.name and isinstance(message, self._signed_once):
             digest = getattr(message, "digest", message.digest_bytes)
             if self._statements.setdefault((message.TYPE, *message.slot()), digest) != digest:
                 self.fault = f"{self.name} signs a second {message.TYPE} at {message.slot()}"
 
-    def _execute(self, order: Deliver) -> None:
+    def _execute(self, delivery: Deliver) -> None:
         # The running hash stands in for both the block's hash and the ledger's state root.
-        self.executed.append(order.batch.digest)
-        self._header = digest_of("exhaust-header", self._header, order.batch.digest)
+        self.executed.append(delivery.batch.digest)
+        self._header = digest_of("exhaust-header", self._header, delivery.batch.digest)
         members = self._setting.committee.members
-        proposer = order.batch.proposer or msgspec.UNSET
+        proposer = delivery.batch.proposer or msgspec.UNSET
         state = CheckpointState(
-            order.sequence, self._header, self._header, 0, members, None, proposer
+            delivery.sequence, self._header, self._header, 0, members, None, proposer
         )
         self._handle(Executed(self.now_us, state))

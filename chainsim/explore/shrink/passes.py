@@ -44,8 +44,8 @@ T = TypeVar("T")
 Pass = Callable[[Scenario], Iterator[Scenario]]
 
 TIMES: Final = ("at", "for_", "until", "every", "when", "downtime")
-"""Fields that say when a fault acts. Other passes simplify them, because a fault without an end is
-outside the fault model."""
+"""Fields that say when a fault acts. ``simpler_faults`` doesn't reset them: that could make a fault
+endless, which the protocol need not survive. ``narrow_windows`` shortens them instead."""
 
 TARGETS: Final = ("node", "nodes", "from_", "to")
 """Fields that name the nodes that a fault affects."""
@@ -168,7 +168,7 @@ def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
         groups = getattr(fault, "groups", ())
         if not traits_of(getattr(fault, "behaviour", "")).HAS_TWIN or len(groups) <= 2:
             continue
-        # Keep only the first pairs.
+        # Keep only the first pairs, but never just one pair with an empty side.
         for kept in range(2, len(groups), 2):
             if all(groups[:kept]) or kept > 2:
                 yield with_changed_fault(scenario, index, {"groups": groups[:kept]})
@@ -188,7 +188,7 @@ def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
             if field.name in TIMES or field.required:
                 continue
             if field.name == "changes" and hasattr(fault, "behaviour"):
-                continue  # empty means "at random"; ``fewer_nodes`` finds the change that matters
+                continue  # Empty would mean random changes. ``fewer_nodes`` shrinks this field.
             default = field.default
             if default is msgspec.NODEFAULT or getattr(fault, field.name) == default:
                 continue
@@ -199,8 +199,8 @@ def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def default_limits(scenario: Scenario) -> Iterator[Scenario]:
-    """Yield copies of the scenario that set fewer of ``[consensus.limits]``, or not the size of
-    blocks, the request window or the compaction threshold."""
+    """Yield copies of the scenario with one kind of limit back at its default: some of
+    ``[consensus.limits]``, the block size, the compaction threshold or the request window."""
     consensus = scenario.consensus
     if consensus.limits is not None:
         yield replace(scenario, consensus=replace(consensus, limits=None))
@@ -214,7 +214,8 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, consensus=replace(consensus, block_max_bytes=None))
     if scenario.disk.rewrite_after != Disk().rewrite_after:
         yield replace(scenario, disk=replace(scenario.disk, rewrite_after=Disk().rewrite_after))
-    # A small mempool makes progress only with a request window that is as small.
+    # A small request pool needs an equally small request window to make progress. So reset the
+    # window only after the pool's limits.
     if consensus.limits is None and scenario.genesis.policies.request_window is not None:
         policies = replace(scenario.genesis.policies, request_window=None)
         yield replace(scenario, genesis=replace(scenario.genesis, policies=policies))
@@ -252,8 +253,8 @@ def default_settings(scenario: Scenario) -> Iterator[Scenario]:
         return
     yield replace(scenario, tags=(), explore=None)
     yield replace(scenario, disk=Disk())
-    # The search chose any limits to fit the window, and the time for building a block to fit the
-    # block interval. So the parameters are reset only if neither is set.
+    # Generated limits depend on the other consensus parameters, and so does a generated time for
+    # building a block. So reset those parameters only if neither is set.
     if consensus.limits is None and conduct(scenario).max_build_us is None:
         kept = {
             name: getattr(consensus, name) for name in ("protocol", "signatures", "tuning", "qbft")

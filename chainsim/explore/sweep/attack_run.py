@@ -44,7 +44,9 @@ class MeteredRun:
             begin=self._begin,
             progress=self._check,
         )
-        if self.is_over_budget:  # a sweep would repeat an undecided run in full, to save it
+        # Don't leave such a run undecided, or the sweep would repeat it in full in order to save
+        # it.
+        if self.is_over_budget:
             outcome = replace(outcome, undecided=False, effect=Effect(over_budget=True))
         self.outcome: Final = in_sweep(outcome, seed, scenario)
 
@@ -63,7 +65,8 @@ class MeteredRun:
 
     def _check(self, so_far: Progress) -> None:
         checkpoint()
-        # The run without faults is cached, so whether it reports progress depends on the worker.
+        # Don't stop during the comparison run without faults (``baseline``). A worker may have that
+        # run cached, so the result would depend on which worker ran the attack.
         if self._max_events and so_far.baseline is None and self.events > self._max_events:
             self.is_over_budget = True
             raise NoProgress
@@ -77,9 +80,11 @@ def run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
     business = business_of(job.base)
     if business is None:  # the scenario is short, so the attack never pauses
         return MeteredRun(job, seed, scenario).outcome
-    # A gap is identified by the time at which it starts.
+    # The gaps that the attack goes on through, each identified by its start time.
     bridged_us: tuple[int, ...] = ()
     run = MeteredRun(job, seed, business.confined(scenario, bridged_us))
+    # ``effect`` is the harm that a run measured. It is None, which ends the loop, if the run has
+    # a violation other than a missed deadline.
     while (effect := run.outcome.effect_if_passed) and not run.is_over_budget:
         effect = replace(effect, bridged_us=bridged_us)
         new_gaps_us = tuple(sorted(business.gaps_during(run.waits()).difference(bridged_us)))

@@ -39,7 +39,8 @@ class Twice(Executor):
         job, *rest = args
         assert isinstance(job, Job)
         once = msgspec.structs.replace(job, digests=True)
-        # The repeat has the same checks, because a seed's runs end with the first that fails one.
+        # The repeat keeps all checks. A seed stops at its first failing run, so without them it
+        # could make more runs, and get another digest.
         again = msgspec.structs.replace(once, backwards=True, stop_on_failure=False)
         # Submit the repeat first, because an in-process first executor blocks in ``submit``.
         second = self._second.submit(fn, again, *rest, **kwargs)

@@ -23,7 +23,7 @@ MAX_VIEW_LAG: Final = 2
 MAX_BLOCK_LAG: Final = 2
 """Larger distances from the furthest block count as this one."""
 TIMERS: Final = ("request", "new-view")
-"""Timers whose expiry is an event; the others expire regularly."""
+"""The timers whose expiry counts as an event. Other timers are periodic, and so reveal nothing."""
 
 Position = tuple[int, bool, int, bool]
 """(views behind, changing views, blocks behind, up)."""
@@ -93,13 +93,13 @@ class ProtocolStates:
         if known is not None and name in TIMERS:
             self._note(name, known)
 
-    def _note(self, event: str, mover: _Validator) -> None:
-        """Record the state after an event at the validator ``mover``."""
+    def _note(self, event: str, subject: _Validator) -> None:
+        """Record the state after an event at the validator ``subject``."""
         validators = list(self._validators.values())
         view = max(validator.view for validator in validators)
         height = max(validator.executed for validator in validators)
         positions = sorted({_position(validator, view, height) for validator in validators})
-        state = (event, _progress(mover), _position(mover, view, height), tuple(positions))
+        state = (event, _progress(subject), _position(subject, view, height), tuple(positions))
         number = self._known.get(state)
         if number is None:
             number = self._known[state] = _number(state)

@@ -49,15 +49,16 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def effect_of(before: RunSummary, after: RunSummary) -> Effect:
-    """Judges a run that repeats another with other settings."""
+    """Judges whether the changed settings of the run ``after`` did better than ``before``."""
     harm = (_total_harm(before), _total_harm(after))
     runs = before, after
     if all(harm):
         old, new = like_harms([before.money, after.money])
         harm = old or harm[0], new or harm[1]
+    # Escapes are detected only in a run that was compared with its baseline. If one run has escapes
+    # and the other wasn't checked for them, comparing their harm would be unfair.
     may_hide_escape = any(run.faults and ESCAPED not in run.figures for run in runs)
     if may_hide_escape and any(run.money.escapes for run in runs):
-        # The same value may have escaped in the run that was not compared with its baseline.
         harm = ((), ())
     halts: tuple[Halt, ...] = ()
     if _knows_halts(before) and _knows_halts(after):
@@ -74,11 +75,12 @@ def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
     """Each run's total harm, counted by a rule that all the runs support.
 
     ``unblocked`` is the harm without blocked settlements. Releases up to 0.11.0 didn't record it,
-    so it is dropped from all runs if one lacks it. Otherwise the same freeze would look like a
-    gain.
+    so it is dropped from all runs if one lacks it. Otherwise a freeze would count as harm in the
+    old run but not in the new one, and look like an improvement.
     """
     for money in runs:
-        # Before 0.11.0, only the code of a refusal shows an order.
+        # A setback is a settlement that failed or was late. Before 0.11.0, setbacks didn't name the
+        # order that blocked them, so look for the refusal code of a freeze too.
         has_orders = any(
             setback.order or setback.code == E_FROZEN for setback in money.setbacks or ()
         )
@@ -120,7 +122,8 @@ def has_like_money(summaries: Sequence[RunSummary]) -> bool:
 def money_result(
     names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect | None
 ) -> str:
-    """The verdict on a change, or else each run's harm; empty if nothing was due."""
+    """Sentences on whether the change helped or, without an ``effect``, on each run's harm. Empty
+    if no settlement was due."""
     if not has_like_money(summaries):
         limits = (wording.SOURCES[run.money.source] for run in summaries)
         name, limit = next(pair for pair in zip(names, limits, strict=True) if pair[1])
@@ -134,7 +137,8 @@ def money_result(
         if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
             show = _amounts(summaries)
             clauses = [*remedy_wording.clauses(judgement, show), *_other_business(effect, show)]
-    # Say once what all runs share. Otherwise add to the verdict what was blocked in each run.
+    # If the runs have the same harm, describe it once. Otherwise follow the verdict with what was
+    # blocked in each run or, without a verdict, list each run's harm.
     has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
     if not any(breaches) and (clauses or not has_debt):
         clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
@@ -167,12 +171,13 @@ def _harm(run: RunSummary) -> str:
 
 def _amounts(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
     """Returns a formatter of amounts, which takes each asset's unit from a run with that asset."""
-    knowing = {line.asset: run for run in summaries for line in run.money.totals}
-    return lambda minor, asset: rounded(knowing.get(asset, summaries[0]).money, minor, asset)
+    run_with = {line.asset: run for run in summaries for line in run.money.totals}
+    return lambda minor, asset: rounded(run_with.get(asset, summaries[0]).money, minor, asset)
 
 
 def _other_business(effect: Effect, show: remedy_wording.ShowAmount) -> Iterator[str]:
-    """Warns if another value was due, because leaving a payment out also reduces the harm."""
+    """Warns if the runs differ in the value due. A change that merely leaves payments out also
+    reduces the harm."""
     old, new = ({part.asset: part.value_due for part in harm} for harm in effect.harm)
     for asset in effect.judgement.assets:
         before = old.get(asset, 0)

@@ -1,9 +1,14 @@
 """Says which planned transactions (*steps*) can explain each other's outcomes.
 
-Steps are related through *keys*, pairs of a kind and a name such as ``("account", "bank-a/cash")``.
-If a step ends otherwise with faults (*disturbed*) than without (*undisturbed*), ``causes`` looks
-for an earlier difference on one of the keys that it depends on. A *deal* is a trade or queued
-payment.
+A scenario is run with faults (*disturbed*) and without (*undisturbed*), and a ``Pair`` holds one
+step's outcomes in both runs. If they differ, the module ``causes`` looks for an earlier step that
+explains why. For example, a payment failed because the payment that should have funded it was late.
+
+Steps are matched through *keys*, pairs of a kind and a name such as ``("account", "bank-a/cash")``.
+One step can explain another if it affects a key on which the other depends. The kinds "more" and
+"less" mean that a free balance rose or fell.
+
+A *deal* is a trade or queued payment. ``limited`` is the set of series with a limit on holders.
 """
 
 from __future__ import annotations
@@ -26,17 +31,17 @@ from scenarios.workload import Submission
 _UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
 """The outcomes of a step or deal that a lack of funds can explain."""
 _GLOBAL_KEYS: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
-"""The keys of the steps that can change any later step's outcome without naming it."""
+"""The keys of the steps that any later step may depend on, such as the opening of a day."""
 
 
 class Needs(NamedTuple):
     """The keys of the other steps that can explain why a step's outcome differs."""
 
     missing: list[Key]
-    """Keys of steps that explain the difference if the faults made them come too late for it."""
+    """Keys of steps that explain the difference if the faults delayed them until after this one."""
     extra: list[Key]
-    """Keys of steps that explain it if the faults made them come first, or changed their
-    outcome."""
+    """Keys of steps that explain the difference if the faults moved them before this one, or
+    changed their outcome."""
 
 
 def net_funds(postings: Iterable[Posting]) -> Counter[BalanceKey]:
@@ -49,14 +54,15 @@ def net_funds(postings: Iterable[Posting]) -> Counter[BalanceKey]:
 
 
 def funds(postings: Iterable[Posting], without: Iterable[Posting] = ()) -> list[Key]:
-    """A key for each free balance that ``postings`` leave higher or lower than ``without``."""
+    """A "more" or "less" key for each free balance that ends higher or lower after ``postings``
+    than after the postings ``without``."""
     net = net_funds(postings)
     net.subtract(net_funds(without))
     return [("more" if delta > 0 else "less", " ".join(key)) for key, delta in net.items() if delta]
 
 
 def holding(party: str, asset: str) -> Key:
-    """The key of what a party has of an asset, in all its accounts."""
+    """The key of a party's holding of an asset, across all its accounts."""
     return "holding", f"{party} {asset}"
 
 
@@ -76,22 +82,25 @@ def funds_moved(pair: Pair) -> list[Key]:
 
 def funds_needed(pair: Pair) -> Needs:
     """The credits and debits that can explain why a step was funded in only one of the runs."""
-    one, other = pair.undisturbed, pair.disturbed
-    holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
-    credits_, debits = (
-        [(direction, balance) for balance in holdings] for direction in ("more", "less")
-    )
-    if one.succeeded and other.code in _UNFUNDED:
-        return Needs(credits_, debits)
-    return Needs(debits, credits_) if other.succeeded and one.code in _UNFUNDED else Needs([], [])
+    undisturbed, disturbed = pair.undisturbed, pair.disturbed
+    debited = [balance for direction, balance in funds_moved(pair) if direction == "less"]
+    credits_ = [("more", balance) for balance in debited]
+    debits = [("less", balance) for balance in debited]
+    if undisturbed.succeeded and disturbed.code in _UNFUNDED:
+        return Needs(missing=credits_, extra=debits)
+    if disturbed.succeeded and undisturbed.code in _UNFUNDED:
+        return Needs(missing=debits, extra=credits_)
+    return Needs([], [])
 
 
 def named(pair: Pair) -> list[Key]:
-    """The keys of a step's deal, of what it names or moves, and of what its refusal asks for."""
+    """The keys of the things that a step refers to by name, and of whatever the ledger found
+    missing when it refused the step. Keys of the kind "account" come from ``accounts`` instead."""
     keys = [("name", account) for _, account in pair.accounts()]
     for outcome in (pair.undisturbed, pair.disturbed):
         keys += refusal_causes.lacked(pair.step, pair.place, outcome.code)
-    # A limit stops a delivery or lets an allotment lapse, but never changes what a holder is paid.
+    # Limits on holders can explain a different result code, or a different allotment in a sale.
+    # They can't explain any other difference in amounts.
     if pair.undisturbed.code != pair.disturbed.code or sale_of(pair.step):
         keys += (("limits", asset) for asset in _assets(pair))
     return [key for key in keys if key[0] != "account"]
@@ -125,8 +134,8 @@ def _assets(pair: Pair) -> list[str]:
 
 
 def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
-    """The keys of the changed holdings of limited series that could explain the amounts of a step
-    which takes a whole balance, as a redemption does."""
+    """For a step that succeeded in both runs, the keys of the balances of limited series from which
+    it took different amounts. A redemption, for example, takes whatever the account holds."""
     if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
         return []
     undisturbed, disturbed = (
@@ -137,8 +146,8 @@ def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
 
 
 def _unlicensed(pair: Pair) -> list[Key]:
-    """The keys of the firms for whose licence a step was refused, in either run. Only the refusal
-    names the custodian of an investor."""
+    """The keys of the firms whose licence made the ledger refuse the step, in either run. They are
+    read from the refusal, because an investor's transaction doesn't name its custodian."""
     refusals = (details.parse(outcome.detail) for outcome in (pair.undisturbed, pair.disturbed))
     return [
         ("name", refusal.fields.name)
@@ -156,7 +165,7 @@ def dependency_keys(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:
-    """A key for the part that each account in ``keys`` has in a step's offer or auction."""
+    """For each account in ``keys``, a key for its order or bid in the step's offer or auction."""
     names = [name for kind, name in keys if kind == "account"]
     return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]
 
@@ -166,11 +175,11 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
     if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
         return [("type", step.type), ("limits", body.series)]
     if step.type == "SERIES_HALT" and isinstance(body := body_of(step), SeriesHalt):
-        # Like a limit, it also stops the steps that name only their deal.
+        # A halt, like a limit, also stops steps that name only their deal and not the series.
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
-    own = [("account", account) for account in subjects.accounts] if subjects else []
-    return [*refusal_causes.provided(step, Place(0, subjects)), *own, *sale_of(step)]
+    account_keys = [("account", account) for account in subjects.accounts] if subjects else []
+    return [*refusal_causes.provided(step, Place(0, subjects)), *account_keys, *sale_of(step)]
 
 
 def sale_of(step: Submission) -> list[Key]:

@@ -6,7 +6,7 @@ says otherwise.
 
 A *figure* is a named measurement, such as ``uptime_ppm``. A *step* is a planned transaction, and
 an *order* is an authority's ruling, such as a freeze. A *run of the protocol alone* has no ledger
-and no clients.
+and no clients. A struct whose name ends in ``Line`` is one row of a list in the summary.
 """
 
 from __future__ import annotations
@@ -218,7 +218,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     clock: Clock = Clock()
     """The calendar: the ``first`` date, the day's length ``day_us``, the ``closed`` dates, the
     ``weekend`` (0 is Monday), and the times at which business days open (``openings_us``)."""
-    # Outputs call ``outcome_of``, which handles older runs.
+    # To read the verdict, call ``outcome_of``: it also works for older runs, which lack this field.
     outcome: Outcome | None = None
     """The verdict, stored for programs."""
     warnings: tuple[str, ...] = ()
@@ -227,12 +227,13 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """False if the ledger can hold no money or securities; outputs then don't mention them. Such a
     run skips the checks of the kind ``money``, including their audit of changes to the validator
     set."""
-    # Outputs read ``money``, which handles older runs.
+    # To read the totals, use ``money``: it also works for older runs, which lack this field.
     settlements: Settlements | None = None
     """The totals of the table of settlements. Fields that end in ``at_least`` mark lower bounds,
     and a field that would be empty may be absent."""
     party_names: dict[str, str] = {}
-    """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
+    """The names of parties by id, only where the id has lost letters of the name, as with other
+    scripts."""
     highlights: Highlights | None = None
     """The events from which the summary's text is written. Among them are ``receipts`` by type and
     code, ``acts`` (rulings, refusals, moves and lapses at a limit), the limits on holders that the
@@ -302,7 +303,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def has_untested_order(self) -> bool:
-        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        """Whether a fault delayed an authority's order so that the run didn't test it as planned: a
+        step overtook the order, or was blocked by it only because the step was made to wait."""
         return self.held_back is not None and self.held_back.leaves_order_untested
 
     @property
@@ -324,7 +326,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def shows_places(self) -> bool:
-        """Whether tables show roles and cities; they don't if all nodes are plain and alike."""
+        """Whether tables show roles and cities. They don't if the ledger has no assets and all
+        nodes have the same role and city."""
         return self.has_assets or len({(node.role, node.city) for node in self.nodes}) > 1
 
     @property
@@ -360,8 +363,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def throughput_remark(self) -> str:
         """``throughput_ratio``, to be printed next to the two rates.
 
-        With 24-hour days it counts what became final on its day, and says so if it differs from the
-        ratio of the rates.
+        With 24-hour days, the ratio counts only transactions that became final on their own day.
+        If that differs from the ratio of the two rates, the text says so.
         """
         ratio, baseline = self.throughput_ratio, self.beside
         if not (baseline and self.clock.is_real):
@@ -387,12 +390,14 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 value = value.get(step) if isinstance(value, dict) else getattr(value, step)
             if value is not None:
                 figures[name] = Measured(name, value, name in bounds)
-        if self.transactions.offered < self.transactions.submitted:  # not recorded at first
+        # Early releases didn't record the offered transactions, so the count is too low to be true.
+        if self.transactions.offered < self.transactions.submitted:
             del figures["transactions_offered"]
         return figures
 
     def shown(self, place: Literal["is_listed", "row", "plain"]) -> list[Measured]:
-        """The figures worth displaying whose metric sets the field ``place``."""
+        """The figures to display in one part of the output. ``place`` names the field of ``Metric``
+        that a figure's metric must set to appear there."""
         return [figure for figure in worth_showing(self.measured) if getattr(figure.metric, place)]
 
     @property
@@ -415,12 +420,13 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         }
 
     def is_muted(self, node: NodeLine) -> bool:
-        """Whether a present validator has noticed a miscalculation, and was not repaired since."""
+        """Whether a current validator has stopped voting because it noticed that it had computed a
+        wrong state, and has not been repaired."""
         return node.id in self.muted and node in self.nodes and not node.removed
 
     @property
     def muted(self) -> tuple[str, ...]:
-        """The nodes that a noticed miscalculation bars from voting at the end."""
+        """The nodes that don't vote at the end, because they noticed that their state is wrong."""
         if self.service.voters:
             return self.service.voters.muted
         return tuple(line.node for line in self.divergences if line.noticed_us is not None)

@@ -29,7 +29,8 @@ from scenarios.workload.script import Script, Step, step
 from scenarios.workload.verbs import Verbs
 
 NEVER: Final = When(event="height", sequence=10**9)
-"""A trigger that never fires; keeps the index of a fault that would begin after the end."""
+"""A trigger that never fires. It replaces the start of a fault that would begin after the run's
+end, because removing the fault would renumber the others."""
 PLANNED_AROUND: Final = (
     "DAY_OPEN",
     "FX_FIX",
@@ -47,8 +48,9 @@ PLANNED_AROUND: Final = (
 class Recording:
     """An initial scenario, plus the faults, transactions and verbs that were added to its run.
 
-    A method returns False if the running simulation can't take its change. The caller must then
-    build ``whole()``, ``attach`` it, and run it to the present time.
+    The methods that add or end something return False if the running simulation can't take the
+    change. The caller must then build a new simulation from ``whole()``, the complete scenario,
+    ``attach`` it, and run it up to the present time.
     """
 
     def __init__(self, base: Scenario) -> None:
@@ -62,7 +64,8 @@ class Recording:
         """The progress of each of ``verbs`` in the attached simulation."""
 
     def attach(self, simulation: Setup) -> None:
-        """Follow a simulation of ``whole()`` that has not started."""
+        """Use ``simulation`` from now on. It must be built from ``whole()``, and not have
+        started."""
         self._simulation = simulation
         self._live: LiveVerbs | None = None
         self.sent = []
@@ -87,7 +90,7 @@ class Recording:
         cosigners: tuple[str, ...],
         via: str = "",
     ) -> bool:
-        """Send a transaction at a future time."""
+        """Record a transaction for a future time, and schedule it in the running simulation."""
         is_replanned = transaction.type in PLANNED_AROUND and not self.changes_past(
             at_us, party, transaction
         )
@@ -105,7 +108,8 @@ class Recording:
         return True
 
     def changes_past(self, at_us: int, party: str, transaction: Transaction) -> bool:
-        """Whether a scenario with this further step would plan other transactions before it."""
+        """Whether adding this transaction to the scenario would alter the transactions that are
+        planned before it. The saved scenario would then not repeat the run so far."""
         if transaction.type not in PLANNED_AROUND:
             return False
 
@@ -118,7 +122,8 @@ class Recording:
         return past(before) != past(with_workloads(before, (*before.workload, script)))
 
     def as_added(self, at_us: int, verb: Verb) -> Verb:
-        """A typed verb as ``add_verb`` would record it. Raises ``VerbError``."""
+        """The verb that a user typed, in the form in which ``add_verb`` would record it. Raises
+        ``VerbError``."""
         return self.live.plain(
             replace(verb, at=at_us, wait=False, expect_code=ANY_CODE, typed=True)
         )
@@ -128,7 +133,7 @@ class Recording:
         return self._live.warning(verb) if self._live else ""
 
     def referenced(self, owner: str, reference: str) -> SentVerb | None:
-        """The first verb of the scenario, or of those added, that has a party's reference."""
+        """The first verb, planned or added, to which the party ``owner`` gave this reference."""
         return self._live.referenced.get((owner, reference)) if self._live else None
 
     def add_verb(self, at_us: int, verb: Verb) -> bool:
@@ -145,7 +150,8 @@ class Recording:
     def end_fault(self, index: int, ended: Fault) -> bool:
         """Replace a fault with ``ended``, a copy whose ``until`` is earlier, but in the future."""
         self.faults[index] = ended
-        # The length of a clock fault decides whether the checks count its node as honest.
+        # A clock fault's length decides whether the checks count its node as honest. So shortening
+        # one needs a new simulation.
         return not isinstance(ended, ClockFault) and self._simulation.world.faults.end(index, ended)
 
     def senders(self) -> set[str]:
@@ -171,13 +177,14 @@ class Recording:
         """A scenario that repeats the run, and ends at ``end_us``."""
         base = self.base
         scenario = replace(self.whole(), duration=max(1, end_us), stop_early=False)
-        # Long and short runs skip idle time by different rules.
+        # The simulator skips idle time by other rules in long runs than in short ones.
         may_skip_differently = is_long(scenario) != is_long(base)
         if base.plan_until is None and (base.workload or base.faults or may_skip_differently):
-            # For another duration, workloads would draw other values, or not fit into it.
+            # Keep planning for the original duration. With the shorter one, workloads would draw
+            # other values, or not fit.
             scenario = replace(scenario, plan_until=base.duration)
         last_us = last_planned_us(scenario)
-        faults = tuple(_cut(fault, last_us) for fault in self.faults_with_picks())
+        faults = tuple(_clipped(fault, last_us) for fault in self.faults_with_picks())
         return within_fault_budget(replace(scenario, faults=faults))
 
     def faults_with_picks(self) -> tuple[Fault, ...]:
@@ -188,7 +195,7 @@ class Recording:
         return tuple(faults)
 
 
-def _cut(fault: Fault, end_us: int) -> Fault:
+def _clipped(fault: Fault, end_us: int) -> Fault:
     """Remove a fault's times after ``end_us``, which the loader would reject."""
     changes: dict[str, Any] = {}
     if fault.at is not None and fault.at > end_us:
@@ -199,8 +206,8 @@ def _cut(fault: Fault, end_us: int) -> Fault:
 
 
 def ended(fault: Fault, now_us: int) -> Fault | None:
-    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine or
-    endless, or has its own schedule."""
+    """Return a copy of the fault that ends at ``now_us``. Return None if it can't be ended: it is
+    not active, its kind can't be undone, it repeats, or it decides its own end."""
     begins_us = fault.begins_us()
     if fault.kind in ("byzantine", "diverge") or fault.ENDS_THEN or fault.every is not None:
         return None

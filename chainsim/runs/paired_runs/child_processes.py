@@ -46,7 +46,7 @@ class Children:
         """Run ``task`` in a child, and return its process id. Set ``is_parent`` if the child will
         fork too; it then gets the chance to end its own children before it exits."""
         parent = os.getpid()
-        # No handler may run while the list of children is out of date.
+        # No signal handler may run while the list of children is out of date.
         with signals_postponed(), warnings.catch_warnings():
             # Python warns about forking with threads; the module's docstring says why it is safe.
             warnings.simplefilter("ignore", DeprecationWarning)
@@ -89,8 +89,8 @@ class Children:
     def _become_child(self, parent: int) -> None:
         _parent.set(parent)
         self._ending_signals.clear()
-        # The parent's handlers would take a signal to this child for one to the whole command.
-        # Ctrl-C stays blocked, because only the main process decides what it means.
+        # The inherited handlers would treat a signal to this child as one to the whole command, so
+        # replace them. Ctrl-C stays blocked, because only the main process decides what it means.
         signal.signal(signal.SIGTERM, self._exit)
         if callable(signal.getsignal(signal.SIGHUP)):
             signal.signal(signal.SIGHUP, self._exit)
@@ -105,7 +105,7 @@ class Children:
 
 
 class Forks(Generic[T]):
-    """A limited number of jobs in other processes. Leaving the context kills its children."""
+    """Runs tasks in child processes, at most ``jobs`` at a time. Leaving the context kills them."""
 
     def __init__(self, jobs: int, on_wait: Callable[[], None]) -> None:
         """``on_wait`` is called regularly while this process waits, and may raise."""
@@ -145,8 +145,8 @@ class Forks(Generic[T]):
         self.wait_for_room()
 
     def expect(self, reader: Connection, on_result: Callable[[T], None] | None) -> None:
-        """Count a job until ``send_result`` answers on ``reader``. A job without ``on_result``
-        runs in the background: ``wait`` doesn't wait for it."""
+        """Register a job that was started elsewhere. It takes a slot until ``send_result`` answers
+        on ``reader``. Without ``on_result``, it is a background job, which ``wait`` ignores."""
         self._receivers[reader] = on_result
 
     def forget(self, reader: Connection) -> None:
@@ -227,7 +227,7 @@ def _send(value: object, writer: Connection) -> None:
 
 
 def _has_exited(pid: int) -> bool:
-    """Whether the child is gone. Its id may then belong to another process, and gets no signal."""
+    """Whether the child is gone. If so, don't signal its id: another process may have it by now."""
     try:
         return os.waitpid(pid, os.WNOHANG)[0] != 0
     except ChildProcessError:

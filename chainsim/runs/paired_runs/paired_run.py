@@ -3,9 +3,10 @@
     time 0 ──────> first fault ──> the rest of the run ──> comparison
                        └─────────> the rest of the baseline ───┘
 
-If the two can't share their beginning (``branching``), the fork simulates the baseline from time 0.
-With one core, it sleeps until the run has ended. The fork only saves time: if it fails for any
-reason, this process simulates the baseline itself, and so also meets any error in it.
+The fork is a child process, made just before the first fault. If the two runs would differ even
+before that (see ``branching``), the child simulates the baseline from time 0. With one core, it
+sleeps until the run has ended. The child only saves time: if it fails for any reason, this process
+simulates the baseline itself, and so raises any error that the child had.
 """
 
 from __future__ import annotations
@@ -75,10 +76,12 @@ def _branch_us(simulation: Simulation) -> int:
     scenario = simulation.scenario
     if not shares_beginning(scenario) or not has_usual_clients(scenario, simulation.plan):
         return 0
+    # If the faults lengthen the checks' deadlines, a branched baseline inherits those. It is then
+    # exact only if it needs no extra time after the scenario's end.
     if not has_usual_deadlines(scenario) and simulation.plan:
         margin_us = scenario.duration - simulation.plan[-1].at_us
         if margin_us < simulation.world.settings.timeout_us:
-            return 0  # the baseline will probably need extra time, and so a simulation of its own
+            return 0  # The last transaction is so late that extra time is likely.
     return start_us(scenario) if scenario.faults else scenario.duration
 
 
@@ -100,14 +103,17 @@ class _Pair:
         # Two processes can't share the pipes to the programs of a protocol behind --exec.
         may_fork = cores > 0 and command_of(simulation.scenario.consensus.protocol) is None
         self._from_us = _branch_us(simulation) if may_fork else 0
+        """The time at which the baseline branches off; 0 if it is simulated from the start."""
         self._turn: BaselineTurn = "parallel" if may_fork and cores > 1 else "later"
-        """When the baseline runs: beside the run, after it ("later"), or alone by now ("last")."""
+        """When the baseline runs, for the progress display: "parallel" to the run, "later" (after
+        it), or "last" (the run has ended, and only the baseline is left)."""
         self._counters: Final = resources.enter_context(mmap(-1, _COUNTERS.size))
 
     def run(self) -> RunResult:
         simulation, threads = self._simulation, threading.active_count()
         baseline = None
         try:
+            # Run the shared beginning without the faults. They are added again after the fork.
             if self._from_us:
                 simulation.withdraw_faults()
                 simulation.run_before(self._from_us, self._report)
@@ -172,7 +178,7 @@ class _Pair:
             self._publish(progress)
 
         def complete(simulation: Simulation) -> RunResult:
-            # That check would start a further process, and the main process does it anyway.
+            # The determinism check would start another process, and the main process does it too.
             simulation.checks_determinism = False
             return end_as_baseline(simulation, on_progress)
 
@@ -180,6 +186,7 @@ class _Pair:
             sys.stdin = null  # or a breakpoint in a user's protocol would wait unseen
             if self._from_us:
                 result = complete(self._simulation)
+                # Fall back to a separate simulation if this one isn't exact; see ``_branch_us``.
                 needed_extra_time = result.ended != "settled" or result.settling_us > 0
                 if has_usual_deadlines(scenario) or not needed_extra_time:
                     return result

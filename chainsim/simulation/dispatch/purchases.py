@@ -1,12 +1,14 @@
 """Chooses which of a buyer's two cash accounts pays for a purchase.
 
-The *usual* account pays if it can. The fallback is the *named* account, which the scenario's action
-(*verb*) mentions. ``scenarios.verbs.cash_accounts`` picks both before the run, but can't know what
-coupons and other workloads will pay into them. So the ledger's balances decide.
+A buyer may have a *usual* cash account and a *named* one, which the scenario's action (*verb*)
+mentions. The usual account pays if it can; otherwise the named one does. This can't be decided
+before the run, because coupons and other workloads also pay into the accounts. So the dispatcher
+asks this module when the purchase's *step* (one planned transaction) is about to be sent.
 
-A proposal or a bid fixes its cash account before the ledger takes the price. The usual account must
-keep every purchase that it could still have paid by then. So the choice waits for the payments that
-are under way, or that an unresponsive party holds up.
+The difficulty is that a proposal or bid names its cash account when it is sent, but the ledger
+takes the price only later. The usual account may be funded in between, and should then pay. So the
+choice waits for payments that are already sent, or that are *deferred* because their sender is
+unresponsive.
 """
 
 from __future__ import annotations
@@ -31,11 +33,12 @@ from scenarios.verbs.spec import Fallback
 GRACE_US: Final = 100_000
 """The time for which an unfunded purchase waits for payments that are sent at the same moment."""
 MAX_GRACES: Final = 20
-"""How often that wait may be repeated while the price is under way. The limit keeps a slow
-payer from holding up the steps behind the purchase."""
+"""How often that wait may be repeated while payments that would cover the price are in flight. The
+limit keeps a slow payer from holding up the steps behind the purchase."""
 
 _COUPONS: Final[list[Key]] = [("type", "COUPON_PAY"), ("type", "REDEEM")]
-"""The keys of the steps that pay into accounts which they don't name."""
+"""The keys under which coupon and redemption steps are looked up. These steps don't list the
+accounts that they pay, so any of them may fund the buyer."""
 
 
 class Purchases:
@@ -49,18 +52,21 @@ class Purchases:
         funds: Funds,
         effects: list[Effect],
     ) -> None:
-        """``clients`` have all submissions without a result. Alarms are appended to ``effects``."""
+        """``clients`` are asked for their unanswered steps. Timers are appended to ``effects``."""
         self._clients: Final = clients
         self._progress: Final = progress
         self._resending: Final = resending
         self._funds: Final = funds
         self._effects: Final = effects
         self.offline: Collection[NodeId] = ()
-        """The clients that can't reach a quorum that works. Their payments are not under way."""
+        """The clients that can't reach a live quorum. Their payments don't count as in flight."""
 
     def wait(self, now_us: int, step: DispatchStep) -> DispatchStep | None:
-        """Make a step whose turn has come wait until its cash account can be chosen. Returns the
-        deferred step that it waits for, or the step itself if it only waits for ``GRACE_US``."""
+        """Make a step that is ready to be sent wait until its cash account can be chosen.
+
+        Returns None if the step can be sent now, the earlier deferred step if it must wait for one,
+        or the step itself if it only waits for ``GRACE_US``.
+        """
         fallback = step.plan.fallback
         if fallback is None or self._has_price(fallback.usual_account, fallback):
             return None
@@ -69,7 +75,8 @@ class Purchases:
         named_can_pay = self._can_pay(fallback.named_account, fallback)
         if run.is_overdue or (usual_can_pay and not named_can_pay):
             return None
-        if step.place is not None:
+        if step.place is not None:  # The step keeps its planned order among other steps.
+            # Wait for an earlier, deferred payment that could change which account pays.
             keys = [("account", fallback.named_account), *_COUPONS]
             usual_keys = [("account", fallback.usual_account)]
             if named_can_pay:
@@ -79,8 +86,9 @@ class Purchases:
                 step.waited_for = provider.index
                 return provider
             if self._resending.deferred_before(step, usual_keys):
-                return None  # Only the usual account may get the price, as for any other purchase.
+                return None  # Only the usual account can still be funded, so there is no choice.
 
+        # Wait briefly for payments: once in any case, and again while enough money is in flight.
         if now_us < run.grace_until_us:
             return step
         has_named_price = self._has_price(fallback.named_account, fallback)
@@ -102,8 +110,8 @@ class Purchases:
         return step.plan.operation
 
     def on_offered(self, step: DispatchStep) -> None:
-        """Tell the acceptance of a trade which account it debits, because a refused one is sent
-        again only once its debits are funded."""
+        """Once a trade's proposal is sent, record its chosen accounts in the trade's DVP_ACCEPT
+        step. If the ledger refuses that step, it is sent again when those accounts are funded."""
         if step.plan.fallback is None or step.place is None:
             return
         proposal = tx.decode_body(step.operation)
@@ -122,16 +130,16 @@ class Purchases:
     def _can_pay(self, account: str, fallback: Fallback) -> bool:
         """Whether an account has the price, or will have it if the payments under way succeed."""
         missing = fallback.price - self._funds.free(account, fallback.currency)
-        return missing <= 0 or self._under_way(account, fallback.currency) >= missing
+        return missing <= 0 or self._in_flight(account, fallback.currency) >= missing
 
-    def _under_way(self, account: str, currency: str) -> int:
-        """The minor units that the submissions without a result pay into an account."""
+    def _in_flight(self, account: str, currency: str) -> int:
+        """The total, in minor units, that sent but unanswered steps will pay into an account."""
         total = 0
         for client, sender in self._clients.items():
             if client in self.offline:
                 continue
             for step in sender.unanswered():
-                if step.executed_us > step.sent_us:  # The balance has it already.
+                if step.executed_us > step.sent_us:  # Executed, so already part of the balance.
                     continue
                 for leg in self._legs(step):
                     if (leg.target, leg.amount.asset) == (account, currency):

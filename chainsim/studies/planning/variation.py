@@ -3,10 +3,10 @@
     points = grid([("workload[0].rate", ("100/s", "200/s"))])
     row = measure(load("quick", points[0]), points[0])
 
-No fault is added. Each run is that of ``chainsim run`` with the same ``--set``, and gives one
-``RunRow``. Stress tests use these rows too, some of them *screened*: estimated quickly from a run
-of the market without consensus. A *steady load* is a workload with a rate. *Ledger nodes* are the
-validators and observers that keep the ledger.
+Each run is that of ``chainsim run`` with the same ``--set``, and gives one ``RunRow``. Stress tests
+use these rows too, some of them *screened*: estimated quickly from a run of the market without
+consensus. A *steady load* is a workload with a rate, and a *capacity search* looks for the highest
+rate that meets a limit. *Ledger nodes* are the validators and observers that keep the ledger.
 """
 
 from __future__ import annotations
@@ -107,14 +107,15 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the number of requests that are due but not final is ``growing``, and its
     ``growth_per_hour``."""
     bottleneck: Bottleneck = Bottleneck(resource="none", description="not measured")
-    """The bottleneck of the steady load, if it fell behind. Otherwise the candidates in the second
-    half of that load, or in the whole run if it has none."""
+    """The bottleneck of the steady load, if it fell behind. Otherwise the resources that were
+    candidates for it in the second half of that load, or in the whole run if there is no load."""
     failures: tuple[str, ...] = ()
     """One line for each unexpected violation and each unmet expectation."""
     undecided: bool = False
     """Whether requests are open at the end, and liveness has no verdict."""
     at_most: dict[str, int] = {}
-    """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
+    """Upper bounds of the ``rising`` metrics, if the pending requests became final in the extra
+    time for which the run went on after its end."""
     money: Money = Money()
     """What was due and what became of it. ``harms`` has any of ``failed``, ``late``, ``owed
     overnight``, ``changed``, ``open`` and ``after hours``, and ``text`` describes them. ``totals``
@@ -126,12 +127,13 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     halt_us: int = 0
     """The longest time for which the network served no one; an estimate in a screened run."""
     warnings: tuple[str, ...] = ()
-    """Warnings that the steps of a schedule name what the protocol doesn't have, that a user's
-    check has no verdict, or that an expectation is missed without failing the run."""
+    """Warnings that don't fail the run: a user's check has no verdict, an expectation is missed, or
+    a replayed schedule names something that the protocol doesn't have."""
     loads: tuple[ServedLoad, ...] = ()
     """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
     may_hide_stop: bool = False
-    """Whether a fault began that no request met, which makes the uptime an upper bound."""
+    """Whether a fault began that no request put to the test. It may have stopped the service
+    unnoticed, so the uptime is an upper bound."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -244,7 +246,7 @@ def measure(
     ``Abandoned`` after the deadline."""
     if scenario.schedule is not None:
         progress(None)
-        return _row_of_steps(scenario, point)
+        return _row_of_schedule(scenario, point)
     with abandonable(), keeping_origin(scenario):
         run = MeteredRun(scenario, steady)
         result = run.simulation.run(progress)
@@ -259,8 +261,9 @@ def bottleneck_by_trial(scenario: Scenario, load: ServedLoad) -> Bottleneck | No
         return by_trial(scenario, load, checkpoint)
 
 
-def _row_of_steps(scenario: Scenario, point: Point) -> RunRow:
-    """Repeats the steps of a run of the protocol alone, which has no load, bytes or money."""
+def _row_of_schedule(scenario: Scenario, point: Point) -> RunRow:
+    """Replays a scenario's schedule: a fixed list of deliveries and time-outs that runs without
+    ledger and clients. So the row has no load, traffic or money."""
     run = ScheduledRun(scenario)
     if run.error is not None:
         raise run.error
@@ -285,7 +288,8 @@ def _row_of_steps(scenario: Scenario, point: Point) -> RunRow:
 
 
 class MeteredRun:
-    """A simulation with the meters that its row needs."""
+    """A simulation with the meters that its row needs. ``searched`` is the load under test, if the
+    run is part of a capacity search."""
 
     def __init__(self, scenario: Scenario, searched: SteadyLoad | None = None) -> None:
         self._searched: Final = searched
@@ -296,7 +300,9 @@ class MeteredRun:
         )
         period = (0, scenario.duration) if self._steady is None else self._steady.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
-        if searched is None:  # a search lengthens its loads by itself
+        # A load that is too short to judge gets its verdict from an extra run. A capacity search
+        # doesn't need that, because it lengthens its loads itself.
+        if searched is None:
             self.simulation.measurement.revise_loads = partial(with_probe, progress=checkpoint)
 
     def row(self, point: Point, result: RunResult) -> RunRow:
@@ -353,7 +359,7 @@ class MeteredRun:
             may_hide_stop=may_hide_stop(result.measures.faults),
             loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
         )
-        # The verdict may come from a longer load, and the bottleneck must come from the same.
+        # If an extra, longer run judged the load, report the bottleneck of that run too.
         if row.load and row.load.bottleneck:
             return msgspec.structs.replace(row, bottleneck=row.load.bottleneck)
         return row
@@ -381,7 +387,7 @@ def _verdict(outcome: Outcome) -> Verdict:
         return "UNSAFE" if "safety" in outcome.violated else "STALLS"
     if outcome.tone == "bad" or "unmet" in outcome.concerns:
         return "unmet"
-    # Until every honest validator has decided again, a fork among the steps may still be hidden.
+    # "stuck": some honest validator never decided again, so a fork could have gone unnoticed.
     return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
 
 
@@ -402,19 +408,19 @@ class Search:
 
     def __init__(self, low: str, high: str) -> None:
         """Raises ``ValueError`` unless ``low`` < ``high`` and both have the same unit."""
-        one, other = _QUANTITY.fullmatch(low), _QUANTITY.fullmatch(high)
-        if one is None or other is None or one[2] != other[2]:
+        low_parts, high_parts = _QUANTITY.fullmatch(low), _QUANTITY.fullmatch(high)
+        if low_parts is None or high_parts is None or low_parts[2] != high_parts[2]:
             raise ValueError(
                 f'expected two numbers of one unit, like "100/s..4000/s", got "{low}..{high}"'
             )
-        self._low, self._high = Decimal(one[1]), Decimal(other[1])
+        self._low, self._high = Decimal(low_parts[1]), Decimal(high_parts[1])
         if self._low >= self._high:
             raise ValueError(f'expected the lower value first, got "{low}..{high}"')
-        self._unit = one[2] or ""
+        self._unit = low_parts[2] or ""
         is_share = (low, high) == ("0", "1")
         is_time = self._unit in ("s", "m", "h", "d")
         # Try only whole numbers, unless the ends have decimals, or are times or the shares 0 and 1.
-        self._integral = not (is_share or is_time or "." in one[1] + other[1])
+        self._integral = not (is_share or is_time or "." in low_parts[1] + high_parts[1])
         self.tolerance = TOLERANCE
         self._runs = 0
         self._held = False
@@ -443,7 +449,8 @@ class Search:
                 step *= 2
 
     def reopen(self, value: str) -> None:
-        """Makes ``descend`` start from ``value``, which failed although a higher value passed."""
+        """Makes ``descend`` start again from ``value``, which failed although a higher value had
+        passed."""
         self._low = self._high = self.number(value)
 
     def below(self, value: str, share: Decimal = TOLERANCE) -> str:
@@ -478,8 +485,8 @@ class Search:
 
     def _middle(self) -> Decimal:
         """The range's midpoint to three significant digits; geometric if the range is wide."""
-        far = self._low > 0 and self._high > 4 * self._low
-        middle = (self._low * self._high).sqrt() if far else (self._low + self._high) / 2
+        is_wide = self._low > 0 and self._high > 4 * self._low
+        middle = (self._low * self._high).sqrt() if is_wide else (self._low + self._high) / 2
         return self._rounded(middle)
 
     def _rounded(self, number: Decimal) -> Decimal:

@@ -43,7 +43,7 @@ class Searched(msgspec.Struct, frozen=True):
     sketched: int
     """The number of starts that were tried."""
     beyond_budget: tuple[Target, ...] = ()
-    """The targets that have starts which the search could not afford."""
+    """The targets for which the search ran out of budget before it had tried all starts."""
 
 
 class _Header(msgspec.Struct, frozen=True):
@@ -58,12 +58,13 @@ class _Header(msgspec.Struct, frozen=True):
 class Journal:
     """The screened and the full rows of one test. Raises ``Refused`` if it can't be opened.
 
-    It is only a cache. A resumed test takes the same steps as a new one and looks each row up, so
-    both confirm the same outages, wherever the first attempt stopped.
+    The journal is only a cache. A resumed test starts from the beginning, but looks up each row
+    before running it. So it gives the same result wherever the first attempt stopped.
     """
 
     def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
-        """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
+        """If ``folder`` holds a test with other inputs, a numbered folder beside it is used.
+        ``variants`` has the scenario of each outage."""
         names = code_in(variants.scenarios.values())
         code = {name: running_digest(name) for name in names}
         # If the digest of some code is unknown, that code may have changed, so nothing is reused.
@@ -134,8 +135,8 @@ def _own_folder(first: Path, header: _Header) -> Path:
 
 
 def _digest(variants: Variants, code: dict[str, str]) -> str:
-    """A hash of one scenario for each setting. A resolved scenario contains its data files, and
-    ``code`` has the digest of each protocol, behaviour and check of the user's."""
+    """A hash of the test's inputs: one scenario for each combination of settings, including its
+    data files, and the user's ``code`` (the digest of each protocol, behaviour and check)."""
     markets = {}
     for point, outage in variants.outages.items():
         markets[outage.settings] = variants.scenarios[point]
@@ -143,7 +144,8 @@ def _digest(variants: Variants, code: dict[str, str]) -> str:
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())
         if any(isinstance(workload, Coupons) for workload in scenario.workload):
-            # Journals without this mark counted the repayment of unissued units as held up.
+            # Older journals of such scenarios have wrong figures: they counted the repayment of
+            # unissued units as held up. This extra text changes the hash, so they aren't reused.
             digest.update(b"only issued units")
         for name in users_code(scenario):
             digest.update(code[name].encode())

@@ -1,10 +1,12 @@
 """Ranks the runs of a stress test or of ``run --vary`` by a figure, such as failed value; worst
 first.
 
-Each run (*row*) takes one *target*, such as a city or a bank, down from some start. The starts come
-from a regular *grid*, or from a *search* for the most harmful ones. A *remedy* is a combination of
-the other varied settings. A *screened* row is a quick estimate, which a full run may *confirm*. A
-*hold-up* is the most value that waits at one moment because of the outage.
+Each run (*row*) takes one *target*, such as a city or a bank, down from some *start* time. Starts
+come from a regular *grid*, or from a *search* for the most harmful ones. A *remedy* is one
+combination of the other varied settings.
+
+A *screened* row is a quick estimate from the market alone, which a full run may later *confirm*.
+A *hold-up* is the most value that waits at one moment because of the outage.
 """
 
 from __future__ import annotations
@@ -26,17 +28,18 @@ BY_MONEY: Final = "value_failed_or_late"
 BY_WAIT: Final = "longest_wait"
 """The default figures of a stress test, with assets and without."""
 MAX_ASSETS: Final = 4
-"""The number of assets without a common rate that get their own findings and tables."""
+"""If no exchange rate connects the assets, at most this many get their own findings and tables."""
 HELD_UP: Final = "value_held_up"
 DELAY: Final = "mean_delay"
+# The figures that decide between runs with equal values, in the order in which they are applied.
 HARM_TIE_BREAKERS: Final = (BY_MONEY, "value_failed")
 MINOR_TIE_BREAKERS: Final = (HELD_UP, "value_on_others", "extra_liquidity")
 TIE_BREAKERS: Final = ("time_down", "longest_wait")
 
 
 class Place(NamedTuple):
-    """A run's rank in the order of one asset, counted from 1. ``asset`` is empty unless the figure
-    is one of money."""
+    """A run's rank, counted from 1, when runs are sorted by their harm in ``asset``. ``asset`` is
+    empty unless the figure is an amount of money."""
 
     rank: int
     asset: str
@@ -47,23 +50,24 @@ class Background(NamedTuple):
     """The facts about a test that its rows don't show."""
 
     sketched: int = 0
-    """The number of starts that the search tried under the first setting."""
+    """The number of start times that the search tried for the first combination of settings."""
     has_equal_seeds: bool = False
-    """Whether several seeds all replay the same business, as they do with a log."""
+    """Whether several seeds all make the same payments and trades, as when they replay a log."""
     dishonest: Mapping[Point, int] = {}
     """The number of dishonest validators that the ledger tolerates, by remedy."""
     is_provisional: bool = False
     """Whether all rows are screened, and full runs are about to confirm the worst."""
     beyond_budget: Collection[tuple[Point, Target]] = ()
-    """The targets that have starts which the search could not afford, each with its remedy."""
+    """The (remedy, target) pairs for which the search ran out of budget before its last start."""
     has_own_checks: bool = False
     """Whether a scenario has ``expect.checks``, which only full runs apply."""
 
 
 class Ranking:
-    """The runs in the order of a figure.
+    """The runs, sorted by a figure.
 
-    Amounts that no rate connects can't be compared, so each such asset has an order of its own.
+    Amounts in assets without an exchange rate can't be compared, so ``orders`` has one sorted list
+    for each such asset.
     """
 
     def __init__(
@@ -87,13 +91,13 @@ class Ranking:
         self.settings: Final = settings or Settings()
         """The wording of the varied settings."""
         self.untried: Final = untried or {}
-        """The kinds of harmful start that none of the runs covers, each with a time that would."""
+        """The harmful timings that no run has tried, each with a start time that would try it."""
         self.outages: Final = outages or {}
         self.background: Final = background or Background()
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(row.is_screened or row.estimate is not None for row in rows)
         self.asks_screening: Final = asks_screening or self.is_screened
-        """Whether exports say how each row ran, even if all had to run in full."""
+        """Whether screening was requested. If so, exports mark each row as screened or full."""
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""
         self.metric: Final = METRICS[figure]
@@ -144,23 +148,25 @@ class Ranking:
         value = self.value(row, asset)
         yield value is not None
         if self.figure == HELD_UP:
-            # A change of the leader can hold up the day's largest payment, but only for seconds.
+            # Compare hold-ups that last first. A mere leader change can hold up the day's largest
+            # payment for a few seconds, and should not rank as the worst.
             yield row.money.lasting_hold_up(asset)
         yield -(value or 0) if self.metric.lower_is_worse else value or 0
         if self.figure == HELD_UP and value:
-            # The amount ignores duration, so break ties by the delay. A confirmed run uses its
-            # estimate: its latencies differ slightly, which could put it behind each equal run that
-            # is only screened. The delay is rounded to seconds, or else milliseconds could rank a
-            # pair of banks before the one bank that explains its harm.
+            # The amount ignores duration, so break ties by the mean delay. Small differences must
+            # not decide. So a confirmed run uses its estimate, like the screened runs that it is
+            # compared with. And the delay is rounded to seconds, or else a few milliseconds could
+            # rank an outage of two banks above that of the one bank which causes all the harm.
             yield round((row.estimate or row.money).amount(asset, DELAY) or 0, -6)
         if self.is_money:
             yield row.money.impact(asset).still_open
             yield from (row.money.amount(asset, name) or 0 for name in HARM_TIE_BREAKERS)
             yield row.money.lasting_hold_up(asset)
             yield from (row.money.amount(asset, name) or 0 for name in MINOR_TIE_BREAKERS)
-        # Prefer a start that the search added. An outage of the grid may do its harm only by ending
-        # exactly at a deadline, whereas the search's is the last that catches a transaction, and so
-        # leaves the widest margin.
+        # Among equally harmful runs, prefer a start that the search added. A start from the grid
+        # may do harm only because its outage happens to end exactly at a deadline. The search picks
+        # the latest start that still blocks a transaction, so its outage has the most time to
+        # spare.
         yield self.outages[row.point].is_added if row.point in self.outages else False
         yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
@@ -172,7 +178,8 @@ class Ranking:
         return list(worst_by_point.values())
 
     def places(self) -> list[Place]:
-        """Every run once, at its highest place among the assets in which it does harm."""
+        """Lists every run once, at its best rank in any asset in which it does harm. Harmless runs
+        come last."""
         places = [
             Place(rank, asset, row)
             for asset, order in self.orders.items()

@@ -1,4 +1,8 @@
-"""Finds what a test that passed has overlooked: idle faults, and unseen violations of safety."""
+"""Warns when a test that uses chainsim's test kit passes for the wrong reason.
+
+There are two such *oversights*. A fault that the test injected may have done nothing, so that the
+test proves less than it seems to. Or the cluster violated safety, but the test never looked.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from chainsim.support.text.quantities import seconds
 from chainsim.testing.fault_names import kit_name
 
 Oversight = tuple[Caller, str]
-"""The line of the test that gets a warning, and the text."""
+"""The place in the test's source code to which a warning points, and the warning's text."""
 
 
 class Oversights:
@@ -24,33 +28,35 @@ class Oversights:
     def __init__(self) -> None:
         self.created: Final = caller()
         self.injected: Final[dict[int, Caller]] = {}
-        """The faults that must have an effect, by their index."""
+        """Fault index -> where the test injected it, for the faults that must have an effect."""
         self.cancelled: Final[dict[int, Caller]] = {}
-        """The faults whose ``with`` block a cancellation has ended, by their index."""
+        """Fault index -> where it was injected, if a cancellation ended its ``with`` block."""
         self.result: RunResult | None = None
-        """The latest judgement, until the run continues."""
+        """The result that the test last asked for; None once the run has continued."""
         self.has_seen_failure = False
 
     def note_seen(self, checks: Iterable[CheckResult]) -> None:
-        """Note that the test has the verdicts of ``checks``."""
+        """Note that the test has been shown the verdicts of ``checks``."""
         if _violated(checks):
             self.has_seen_failure = True
 
     def idle_faults(self, simulation: Simulation) -> Iterator[Oversight]:
-        """Yield a warning for each injected fault that touched nothing, or none of whose late
-        messages has arrived."""
+        """Yield a warning for each injected fault that had no effect. That includes a fault that
+        delays messages, if none of them arrived before the test ended."""
         if self.result is not None:
             lines = self.result.faults
         else:
             simulation.world.emit_fault_outcomes()
             lines = simulation.measurement.history.fault_periods()
+            # A Byzantine node may act only by refusing to sign, which just the final result shows.
             if any(line.kind == "byzantine" for line in lines if line.no_effect):
-                lines = simulation.finish("duration").faults  # it may have refused to sign
+                lines = simulation.finish("duration").faults
         for index, place in self.injected.items():
             periods = [line for line in lines if line.index == index]
             kind = kit_name(simulation.scenario.faults[index])
             late_us = simulation.world.faults.first_late_arrival_us(index)
-            # A summary credits a cut that would have stopped the service, even if nothing was sent.
+            # ``no_effect`` alone is too lenient: it is empty for a partition that would have
+            # stopped the service, even if no message was sent. So also require ``touched``.
             if not any(
                 period.refusers or (period.touched and not period.no_effect) for period in periods
             ):
@@ -60,7 +66,8 @@ class Oversights:
                     "before the events that it should hit, and run until they happen"
                 )
                 yield place, text
-            # A lasting delay always has messages under way, so one arrival is enough.
+            # Require only the first delayed message to have arrived. Under a delay that lasts to
+            # the end, some are always still in flight.
             elif late_us is not None and late_us > simulation.world.now_us:
                 text = (
                     f"no message that the fault {kind} delayed or replayed has arrived: the first "

@@ -53,7 +53,8 @@ def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
         settings,
         qbft=rules,
         block_interval=interval_us,
-        # Requests and STATUS are repeated for as long as a request waits for the period.
+        # While a request waits for the next block, clients resend it and validators send STATUS
+        # messages. Lengthen both timers with the interval, to limit that traffic.
         request_timeout=max(settings.request_timeout, interval_us // MAX_TIMEOUTS),
         status_interval=max(settings.status_interval, interval_us // n),
     )

@@ -1,9 +1,12 @@
-"""Writes a protocol's values as briefly as a paper would.
+"""Formats the JSON messages of a user's protocol briefly, as a paper would, for a run's report.
 
-Tokens become A, B and C, and hashes h1, h2 and h3, in the order in which the reader meets them. A
-certificate names its signers, and leaves out what the object around it already says. Empty lists
-are left out too. A block is written in full where it first appears, as ``Block h1(round=1, …)``,
-and later by its name.
+*Tokens* (short strings that stand for batches of requests) become A, B and C. Hashes become h1, h2
+and h3, in the order in which the reader meets them. A certificate is shown as its signers, without
+the fields that the object around it also has. Empty lists are left out. A block is written in full
+where it first appears, as ``Block h1(round=1, …)``, and later by its name.
+
+Python objects arrive encoded as JSON with a ``MARK``: the key "@" holds an object's class, and a
+key such as "@set" wraps a collection. ``Layout`` knows which keys name signers.
 """
 
 from __future__ import annotations
@@ -42,13 +45,15 @@ class Notation:
         """The ids of the blocks that were written in full."""
 
     def scratch(self) -> Notation:
-        """A notation for texts that are compared and not shown. It introduces no block."""
+        """A copy for formatting texts that are only compared. It has its own short names, and never
+        writes a block in full."""
         other = Notation(self._layout, self._tokens, self._blocks)
         other._written.update(self._blocks.contents)
         return other
 
     def text(self, text: str) -> str:
-        """A string with short names, which is cut if it is long and names no block."""
+        """A string with its tokens and hashes shortened. A long one is cut, unless it names a
+        block."""
         mentioned = len(self._mentioned)
         named = harmless(self.named(text))
         is_whole = len(named) <= MAX_TEXT or len(self._mentioned) > mentioned
@@ -58,7 +63,7 @@ class Notation:
         """A string with the short names of its tokens and hashes."""
         if self._blocks.hashed_as(text):
             return self._name(text)
-        return HEX.sub(lambda found: self._name(found[0]), text)
+        return HEX.sub(lambda match: self._name(match[0]), text)
 
     def blocks_in(self, document: Any) -> tuple[str, ...]:
         """The names of the blocks that a message carries."""
@@ -86,6 +91,7 @@ class Notation:
         return f"{kind or block.get(MARK, 'block')} {name}({fields})"
 
     def _name(self, digits: str) -> str:
+        """The short name of a token or hash. Other short strings of digits stay unchanged."""
         if digits not in self._tokens:
             if id_ := self._blocks.hashed_as(digits):
                 self._mentioned.append(id_)
@@ -111,7 +117,7 @@ class Notation:
         return f"{kind or 'message'}({fields})" if fields else kind or "message"
 
     def value(self, value: Any, key: Key = "", holder: Any = None, depth: int = 0) -> str:
-        """Any JSON value, which stands under ``key`` in ``holder``."""
+        """Format any JSON value. ``holder`` is the object that contains it under ``key``."""
         if type(value) is str:
             return self.text(value.partition(":")[2] if value.startswith(MARK) else value) or "''"
         if not isinstance(value, dict | list):
@@ -122,7 +128,7 @@ class Notation:
             return "…"
         if type(value) is dict and (mark := mark_of(value)):
             return self.value(value[mark], key, holder, depth)
-        # Signed blocks look like the votes of a certificate.
+        # A list of signed blocks looks like a certificate, but must not be shown as one.
         entries = self._layout.entries(key, value)
         if entries and not any(self._blocks.id_of(item) for _, item in entries):
             return self._certificate(entries, holder, depth + 1)
@@ -132,7 +138,8 @@ class Notation:
         is_cut = len(value) > MAX_ITEMS and all(isinstance(item, dict | list) for item in value)
         is_cut = is_cut and not self._blocks.are_in(value[:-2])
         items = [self.value(item, depth=depth + 1) for item in value[-2 if is_cut else 0 :]]
-        return f"[{f'{len(value) - 2} more, ' * is_cut}{', '.join(items)}]"
+        omitted = f"{len(value) - 2} more, " if is_cut else ""
+        return f"[{omitted}{', '.join(items)}]"
 
     def _fields(self, members: dict[Key, Any], left_out: dict[Any, Any], depth: int) -> str:
         texts = []

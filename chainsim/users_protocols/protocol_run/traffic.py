@@ -1,8 +1,11 @@
 """Makes the detailed trace records of a run: its messages, and what each node handled.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *turn* is one event at a node with the node's answer. The *pipe
-protocol* is the JSON lines of ``wire``.
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients. It records
+*turns*: one event at a node, with the actions by which the node answered. This module converts
+turns into the trace records that a full simulation emits, so that the same tools can show them.
+
+Those records describe events and actions in the *pipe protocol*: the JSON lines (module ``wire``)
+that chainsim exchanges with a protocol in another process.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ from consensus.events import Receive
 
 
 class _Flight(NamedTuple):
-    """A message on its way to one process."""
+    """A message on its way to one process, and the number that links its trace records."""
 
     number: int
     packet: Packet
@@ -48,21 +51,24 @@ class Traffic:
         copies = list(self._routes.copies(turn))
         flights = [self._flight(message, receiver) for message, receiver in copies]
         if isinstance(turn.event, journal.Handled):
-            self._of_handler(turn, turn.event, flights)
+            self._emit_handled(turn, turn.event, flights)
         for (message, receiver), flight in zip(copies, flights, strict=True):
-            self._moved(turn, "sent", receiver, flight)
+            self._emit_move(turn, "sent", receiver, flight)
             if self._routes.is_lost(turn, message, receiver):
-                self._moved(turn, "dropped", receiver, flight, NO_STEP)
+                self._emit_move(turn, "dropped", receiver, flight, NO_STEP)
 
-    def _of_handler(self, turn: Turn, event: journal.Handled, leaving: list[_Flight]) -> None:
+    def _emit_handled(self, turn: Turn, event: journal.Handled, leaving: list[_Flight]) -> None:
+        """Emit the delivery that caused a turn, if any, and the turn's ``Handled`` record."""
         name, arrival = turn.process.name, None
         if isinstance(event, journal.Received) and (event.message, name) in self._flights:
             flight = self._flights[event.message, name]
-            self._moved(turn, "delivered", event.message.sender, flight)
+            self._emit_move(turn, "delivered", event.message.sender, flight)
             arrival = Receive(turn.at_us, flight.packet)
-        answer = [line for action in turn.actions for line in self._lines(action)]
-        deferred = 0 if self._is_node else None  # ``turns_of`` has moved what a sync released
-        exchange: Exchange = self._line(turn, event), answer, "", deferred
+        answer = [line for action in turn.actions for line in self._action_lines(action)]
+        # The number of actions that wait for the disk, which is known only for a ``Node`` class.
+        # It is 0, because ``turns_of`` has moved such actions to the turn that released them.
+        deferred = 0 if self._is_node else None
+        exchange: Exchange = self._event_line(turn, event), answer, "", deferred
         sends: list[Effect] = [Send(flight.packet.to, flight.packet) for flight in leaving]
         self._recorder.detail(Handled(turn.at_us, name, False, arrival, sends, (exchange,)))
 
@@ -73,7 +79,9 @@ class Traffic:
         flight = self._flights[message, receiver] = _Flight(len(self._flights) + 1, packet)
         return flight
 
-    def _moved(self, turn: Turn, what: str, peer: str, flight: _Flight, cause: str = "") -> None:
+    def _emit_move(
+        self, turn: Turn, what: str, peer: str, flight: _Flight, cause: str = ""
+    ) -> None:
         packet = flight.packet
         self._recorder.message(
             MessageMoved(
@@ -91,8 +99,8 @@ class Traffic:
             )
         )
 
-    def _line(self, turn: Turn, event: journal.Handled) -> wire.Event:
-        """An event as a line of the pipe protocol. No reader needs the number of the instance."""
+    def _event_line(self, turn: Turn, event: journal.Handled) -> wire.Event:
+        """An event as a line of the pipe protocol. Its instance number is unused, and so is 0."""
         match event:
             case journal.Booted(boot):
                 return replace(boot, disk=tuple(map(self._json, boot.disk)))
@@ -107,7 +115,7 @@ class Traffic:
             case journal.LinkChanged(peer, up):
                 return wire.Link(0, turn.at_us, peer, up)
 
-    def _lines(self, action: Message | wire.Effect) -> list[wire.Effect]:
+    def _action_lines(self, action: Message | wire.Effect) -> list[wire.Effect]:
         """An action as lines of the pipe protocol, whose messages and records are JSON texts."""
         if isinstance(action, Message):
             data = self._json(action.payload)

@@ -12,9 +12,8 @@ from nodes.byzantine.sampling import Sampling
 
 MAX_REMEMBERED = 64
 """Maximum number of views whose forgery is remembered."""
-_ALONE = 3
-"""The last of four kinds of forgery: the quorum consists of the attacker's own VIEW-CHANGE,
-repeated. Kind 0 makes one re-proposal null, 1 omits the last, and 2 omits all."""
+_NULL_ONE, _OMIT_LAST, _OMIT_ALL, _ALONE = range(4)
+"""The kinds of forgery, in the order of the class's docstring."""
 
 
 class BogusNewView(Rewriter):
@@ -69,10 +68,10 @@ class BogusNewView(Rewriter):
         if kind == _ALONE and own is not None:
             alone = ((own.sender, own.digest_bytes),) * len(honest.view_changes)
             return msgspec.structs.replace(honest, view_changes=alone, pre_prepares=())
-        if kind == 0 and reproposals:
+        if kind == _NULL_ONE and reproposals:
             place = self.attacker.draws.below(len(reproposals))
             null = msgspec.structs.replace(reproposals[place], digest=NULL_DIGEST)
             changed = (*reproposals[:place], self.attacker.sign(null), *reproposals[place + 1 :])
             return msgspec.structs.replace(honest, pre_prepares=changed)
-        remaining = reproposals[:-1] if kind == 1 else ()
+        remaining = reproposals[:-1] if kind == _OMIT_LAST else ()
         return msgspec.structs.replace(honest, pre_prepares=remaining)

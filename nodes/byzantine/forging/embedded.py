@@ -80,7 +80,8 @@ class Archive:
         wanted = _subject(items[0])
         by_distance: dict[int, list[tuple[Message, ...]]] = {}
         for subject, group in self._kept.get(type(items[0]), {}).items():
-            # The distance is the number of those four fields that differ. At 0 nothing is false.
+            # The distance is the number of those four fields that differ. At distance 0 the
+            # certificate would be genuine, so that is skipped.
             distance = sum(map(ne, wanted, subject))
             usable = [m for m in group.values() if len(items) > 1 or m.sender == items[0].sender]
             if distance and len(usable) >= len(items):

@@ -31,23 +31,24 @@ class Layout(NamedTuple):
     ids: tuple[NodeId, ...]
 
     def signer_key(self, value: Any) -> Key | None:
-        """The place of the signer if ``value`` is a vote, and otherwise None."""
+        """The key or index at which a vote names its signer; None if ``value`` is not a vote."""
         for key, part in parts(value).items():
             if key in self.keys and part in self.ids:
                 return key
         return None
 
     def entries(self, key: Key, value: Any) -> list[Entry]:
-        """The entries of the certificate ``value`` that stands under ``key``; empty if none."""
+        """The (signer, item) pairs of ``value``, found under ``key``, if it is a certificate.
+        Otherwise the list is empty."""
         entries = []
-        for place, item in parts(value).items():
+        for item_key, item in parts(value).items():
             if (signer_key := self.signer_key(item)) is not None:
                 signer = item[signer_key]
             elif key in self.keys:
-                signer = item if isinstance(value, list) else place
+                signer = item if isinstance(value, list) else item_key
             else:
                 return []
-            if signer not in self.ids or (isinstance(value, dict) and place != signer):
+            if signer not in self.ids or (isinstance(value, dict) and item_key != signer):
                 return []
             entries.append((signer, item))
         return entries
@@ -88,7 +89,10 @@ def containers(value: Any) -> Iterator[Any]:
 
 
 def differences(old: Any, new: Any) -> dict[Any, Any]:
-    """Map each plain value in ``old`` to a different one of its type at that place in ``new``."""
+    """Compare two JSON documents, and map each scalar of ``old`` that changed to its new value.
+
+    ``{"round": 3}`` and ``{"round": 4}`` give ``{3: 4}``. Changes of type are left out.
+    """
     if not isinstance(old, dict | list):
         return {old: new} if type(old) is type(new) and old != new else {}
     replacements: dict[Any, Any] = {}

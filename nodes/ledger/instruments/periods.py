@@ -1,9 +1,13 @@
 """A bond's interest periods and day counts, on dates that are not yet adjusted for holidays.
 
-A *stub* is an irregular first or last period. Dates are counted back from maturity, or forward from
-issue if the stub is last. With a first coupon date, they are counted forward from it if the stub is
-last, or if counting back would miss it. The day counts are those of the ISDA 2006 definitions,
-section 4.16; ``30/360`` is the bond basis.
+A *stub* is an irregular first or last period. Regular coupon dates are counted from an *anchor*:
+
+- Normally they run back from maturity, so that any stub comes first.
+- If the terms ask for a last stub, they run forward from the issue date.
+- If the terms give a first coupon date, they run forward from that date, unless counting back from
+  maturity reaches it and the stub isn't last.
+
+The day counts are those of the ISDA 2006 definitions, section 4.16; ``30/360`` is the bond basis.
 """
 
 from __future__ import annotations
@@ -55,7 +59,8 @@ class Period(NamedTuple):
     start: date
     end: date
     regular: tuple[date, ...]
-    """The bounds of the regular periods that cover this period; notional ones for a stub."""
+    """The start and end dates of the regular periods that cover this one. A stub is covered by
+    imaginary full periods, against which ACT/ACT-ICMA measures it."""
     frequency: int
 
     def years(self, day_count: DayCount, start: date, end: date) -> Fraction:
@@ -108,6 +113,8 @@ def periods(series: Series) -> tuple[Period, ...]:
         days = _regular_dates(terms, anchor, limit)
         is_long = terms.stub.startswith("long")
         return _periods_to(terms, days, limit, is_long=is_long, is_regular=is_regular)
+    # With a first coupon date: count back from maturity if that reaches the date. Otherwise the
+    # first period ends on it, and the others are counted forward from it.
     days = _regular_dates(terms, maturity, first - ONE_DAY)
     if first == maturity or (first in days and not is_forward):
         return _periods_to(terms, days, issue)
@@ -133,8 +140,11 @@ def _periods_to(
     is_long: bool = False,
     is_regular: bool = False,
 ) -> tuple[Period, ...]:
-    """The periods between ``regular_dates``, in date order, with ``limit`` in place of the final
-    date. That makes a stub, unless ``is_regular``; with ``is_long``, it joins its neighbour."""
+    """The periods between ``regular_dates``, in date order, with ``limit`` replacing the last date.
+
+    The period at ``limit`` is then usually a stub. ``is_long`` merges that stub with its neighbour,
+    and ``is_regular`` treats it as a full period.
+    """
     *days, replaced = regular_dates
     # The dates run away from the anchor: forward in time (1) or backward (-1).
     sign = 1 if days[0] < limit else -1
@@ -143,6 +153,7 @@ def _periods_to(
     has_stub = not is_regular and limit not in regular_ends
     if has_stub and is_long and len(days) > 1:
         days.pop()
+    # Find the regular periods that cover the period at ``limit``, for ``Period.regular``.
     covering = [days[-1]]
     while sign * (limit - covering[-1]).days > 0:
         covering.append(shift_months(covering[-1], months, terms.month_end) if has_stub else limit)

@@ -40,9 +40,10 @@ ENDED: Final = ("SETTLED", "CANCELLED", "EXPIRED", "LAPSED")
 """The final states of the entries that ``state_key`` names."""
 
 _SALES: Final[dict[DealKind, DealKind]] = {"bid": "auction", "order": "offer"}
-"""The sale that a bid or an order belongs to."""
+"""Maps a bid to its auction, and an order to its offer: the sale in which each takes part."""
 _ENTRIES: Final[dict[DealKind, str]] = {"payment": kinds.PAYMENT, "trade": kinds.DVP}
-"""The kind of a deal's entry in the state. Receipts note the deal's id under the same name."""
+"""The kind of state entry that stores each kind of deal. A receipt's ``data`` has the deal's id
+under the same name."""
 
 
 def step_of(type_name: str) -> DealStep:
@@ -60,7 +61,8 @@ def deal_of(type_name: str, data: Mapping[str, str], body: Body | None) -> tuple
     """The kind and the id, if any, of a receipt's deal. For a bid or an order, these are the kind
     and id of its auction or offer."""
     step = step_of(type_name)
-    # A system receipt has no body, and the ledger chooses the id of a payment that states none.
+    # Prefer the id in the receipt's data. The ledger's own actions have no transaction body, and a
+    # payment may leave it to the ledger to choose the id.
     noted = data.get(_ENTRIES.get(step.kind, ""))
     return _SALES.get(step.kind, step.kind), noted or getattr(body, step.id_field, None) or ""
 

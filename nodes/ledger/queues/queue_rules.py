@@ -27,7 +27,7 @@ MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000
 
 MAX_WAITING_PER_CUSTODIAN: Final = 5_000
-"""The most places that one firm's customers take together, from rules version 8 on."""
+"""The most queue entries of one firm's customers together, from rules version 8 on."""
 
 OPEN_TO_CUSTOMERS: Final = 8_000
 """From rules version 8 on, the queue length at which customers are refused. The remaining places
@@ -62,8 +62,8 @@ class QueueRules(PaymentLines):
 
     @staticmethod
     def check_share(firm: str, share: int, total: int) -> None:
-        """Refuse a customer if its firm's customers have their ``share`` of the places, or if the
-        remaining places are reserved."""
+        """Refuse a customer's payment or trade if its firm's customers have too many waiting (their
+        number is ``share``), or if the rest of the queue is reserved for firms."""
         if share >= MAX_WAITING_PER_CUSTODIAN:
             raise Refused(E_CAP, f"{share} payments and trades of {firm}'s customers are waiting")
         if total >= OPEN_TO_CUSTOMERS:
@@ -106,9 +106,10 @@ class QueueRules(PaymentLines):
         free: Callable[[Holding], int],
         permitted: Callable[[list[Payment]], list[Payment]] = list,
     ) -> list[Payment]:
-        """The payments that settle together now, in turn. ``free`` gives a payer's balance, and
-        ``permitted`` leaves out the payments that a freeze, bar or licence holds up."""
-        # Resolving first spares the checks of the payments that lack cash anyway.
+        """The payments that can settle together now, in queue order. ``free`` gives a payer's
+        balance, and ``permitted`` removes the payments that a freeze, bar or licence blocks."""
+        # Test the funds first, so that payments without cash needn't be checked for permission.
+        # If one is then removed, others may have relied on its cash, so test the funds again.
         funded = _funded(self.candidates(), free)
         allowed = permitted(funded)
         return funded if len(allowed) == len(funded) else _funded(allowed, free)

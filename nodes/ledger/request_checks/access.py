@@ -130,7 +130,8 @@ def _account_owner(ctx: TxContext, body: Body) -> None:
 
 
 def _own_new_key(ctx: TxContext, body: Body) -> None:
-    # The envelope check accepts the sender's own co-signature only under the new key.
+    # The signatures were verified earlier, and a sender's own co-signature is accepted only if it
+    # was made with the new key. So the sender is among the co-signers only if that key signed.
     assert isinstance(body, KeyRotate)
     if ctx.sender not in ctx.cosigners:
         raise Refused(E_KEY, "the new key must co-sign")

@@ -4,18 +4,19 @@ The first of these rules that applies decides:
 
 1. A usual abbreviation such as "U.K." gives its country.
 2. A code in capitals or in small letters gives its country, also with punctuation, as in "(DE)".
-   The reader then says how it has read the cell (``is_punctuated_code``).
-3. A name is looked up with its accents, and then without them. It gives its country unless it can
-   mean another too in any other language.
-4. A code in mixed case, such as "Pak.", gives its country unless it is also another's name. So
-   "Áo" is Austria, "AO" and "ao" are Angola, and "Ao" is neither.
+   That is a guess, so callers tell the user about it (``is_punctuated_code``).
+3. A name is looked up with its accents, and then without them. It gives its country, unless the
+   same name means another country in some language.
+4. A code in mixed case, such as "Pak.", gives its country unless it is also another country's name.
+   So "Áo" is Austria (in Vietnamese), "AO" and "ao" are Angola, and "Ao" is ambiguous.
 
-Marks for "no data", such as "S/D" and "n.c.", give no country. Numeric codes are not read, because
-they look like dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
+A *mark* for "no data", such as "S/D" or "n.c.", gives no country, although plain "NC" is New
+Caledonia. Numeric codes are not read, because they look like dialling codes: 233 is Estonia in ISO
+3166, and Ghana on the telephone.
 
 The names are the English short names of ISO 3166, and those of the Unicode CLDR.
 
-"NC" is New Caledonia. A file with a mark or an ambiguous text is refused until an option such as
+A file with a mark or an ambiguous text is refused until an option such as
 ``names = { "S/D" = "unknown" }`` translates it.
 """
 
@@ -35,7 +36,7 @@ _ABBREVIATIONS: Final = {
     "BVI": "VG", "DRC": "CD", "GB": "GB", "HK": "HK", "KSA": "SA", "NZ": "NZ", "PNG": "PG",
     "PRC": "CN", "UAE": "AE", "UK": "GB", "US": "US", "USA": "US",
 }  # fmt: skip
-"""The usual initials of countries, which have no second meaning in any case or with points."""
+"""Usual abbreviations of countries. They are safe to accept in any case, and with full stops."""
 _OTHER_NAMES: Final = {
     "CD": "DR Congo", "CG": "Republic of the Congo", "CI": "Ivory Coast",
     "CN": "People's Republic of China", "CZ": "Czech Republic",
@@ -44,7 +45,7 @@ _OTHER_NAMES: Final = {
     "SA": "Kingdom of Saudi Arabia", "SK": "Slovak Republic", "SZ": "Swaziland", "TR": "Turkey",
     "VA": "Holy See (Vatican City State)",
 }  # fmt: skip
-"""Usual English names that both libraries lack, separated by bars."""
+"""Usual English names that the libraries babel and iso3166 both lack, separated by bars."""
 _NO_COUNTRIES: Final = ("AC", "CP", "DG", "EU", "QO", "TA", "XA", "XB", "ZZ")
 """The CLDR's regions and islands to which ISO 3166 assigns no code."""
 _CAPITALS: Final = re.compile("[A-Z]{2,3}")
@@ -57,7 +58,8 @@ _DOUBTFUL_INITIALS: Final = re.compile("[NS].|BD|DK|MD")
 """Matches the initials that may mean "no data": "not", "sin", "brak danych", "don't know" or
 "missing data". N and S also stand for North and South, so "S.A." need not be Saudi Arabia."""
 _OTHER_WORDS: Final = ("CAD", "END")
-"""A currency and the last line of many exported tables, which also spell Chad and India."""
+"""Words that spell Chad and India in some language, but more likely mean a currency and the last
+line of an exported table."""
 
 
 class _Names(NamedTuple):
@@ -95,14 +97,16 @@ def possible_countries(text: str) -> list[str]:
     if code := _codes().get(short.upper()):
         if short.isupper() or short.islower():
             return [code]
-        # Even a name that is too short to be trusted makes the code doubtful.
+        # Mixed case (rule 4). Even a name that is too short to identify a country by itself makes
+        # the code ambiguous.
         named = _countries_named(short) | _names().unaccented.get(_bare_key(short), set())
         return sorted({code, *named})
-    # Capitals are more often initials than a name that has lost its accents, such as "SEC".
+    # Two or three capitals, such as "SEC", are more often initials than a name without its accents.
     is_initials = _CAPITALS.fullmatch(text) and _accented_key(text) not in _names().official
     if is_initials or text in _OTHER_WORDS:
         return []
-    # No English name means another country in any language, so the slow index is seldom needed.
+    # Try English first, because the index of all languages is slow to load. That is safe: no
+    # English name means a different country in another language.
     if code := _english_index().get(_accented_key(text)):
         return [code]
     return sorted(_countries_named(text))
@@ -130,7 +134,8 @@ def _countries_named(text: str) -> set[str]:
     """The countries that have a name, or may have it if it has lost its accents."""
     names = _names()
     codes = names.official.get(_accented_key(text))
-    # Without accents and punctuation, "Y" and "U/C" would be Italy and Australia in Vietnamese.
+    # Don't match very short ASCII texts without accents: "Y" and "U/C" would be read as the
+    # Vietnamese names of Italy and Australia.
     is_mark = text.isascii() and not _THREE_LETTERS.search(text)
     if not codes and not is_mark:
         codes = names.unaccented.get(_bare_key(text))
@@ -206,7 +211,7 @@ def _names() -> _Names:
         names.official[key].add(code)
         names.unaccented[letters(key)].add(code)
     for name, code in _all_english_names():
-        names.unaccented[_bare_key(name)] = {code}  # whatever other names resemble it
+        names.unaccented[_bare_key(name)] = {code}  # An English name overrides similar ones.
     return names
 
 

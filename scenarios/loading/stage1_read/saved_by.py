@@ -15,7 +15,7 @@ from typing import Any, Final
 from scenarios.syntax.raw import tables
 
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
-"""The releases whose files run with ``ordered = false``."""
+"""The releases that sent each step without waiting for its prerequisites (``ordered = false``)."""
 _KEPT_RELEASES: Final = {
     # Finds of 0.9.0 to 0.13.0 must still fail, and all of them do under the behaviour of 0.13.0.
     **dict.fromkeys(("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"), "0.13.0"),
@@ -23,7 +23,7 @@ _KEPT_RELEASES: Final = {
     "0.15.0": "0.15.0",
     "0.17.0": "0.17.0",
 }
-"""The release that saved a file -> the value of ``as_release`` with which the file runs."""
+"""The release that saved a file -> the release whose behaviour the file gets (``as_release``)."""
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
@@ -33,8 +33,9 @@ _RESOLVED_TABLES: Final = ("consensus", "network", "calendar", "genesis", "expec
 
 
 def is_saved(text: str) -> bool:
-    """Whether a text has the layout of ``resolved_toml`` or ``brief_toml``. Saved files have no
-    mark, so this is a guess, which must never decide a value by itself."""
+    """Whether a scenario's text looks as if chainsim wrote it, in full (``resolved_toml``) or
+    briefly (``brief_toml``). Most saved files have no marker, so this is only a guess. Callers must
+    not choose a setting's value by it alone."""
     comments = _COMMENTS.match(text)
     body = text[comments.end() :] if comments else text
     if comments and _HEADER.search(comments[0]):
@@ -69,7 +70,8 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
         document.setdefault("ordered", False)
     if kept := _KEPT_RELEASES.get(str(release)):
         document.setdefault("as_release", kept)
-    if release == "0.13.0":  # No earlier release has the verb `admit`.
+    # In 0.13.0, which introduced `admit`, a new validator joined without first catching up.
+    if release == "0.13.0":
         for table in (document, *tables(document, "workload")):
             for step in tables(table, "steps"):
                 if "admit" in step:

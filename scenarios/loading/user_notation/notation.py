@@ -35,7 +35,8 @@ from scenarios.values.units import (
 from scenarios.workload.bodies import convert_fields, unit_of
 
 _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4", *SHARE_LIMITS)
-"""The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
+"""The fields of transactions that users write in percent. FX_FIX is an exception: its ``rate_e4``
+is an exchange rate."""
 
 
 class Notation:
@@ -72,8 +73,8 @@ class Notation:
         return value
 
     def rewrite_bodies(self) -> list[ScenarioError]:
-        """Rewrite, in place, the values in the transactions that scripts spell out. Return the
-        errors."""
+        """Rewrite, in place, the values in the ``body`` of each script step that gives a raw
+        transaction (``tx``). Return the errors."""
         errors: list[ScenarioError] = []
 
         def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
@@ -100,11 +101,10 @@ class Notation:
 
 
 def rewrite_early(document: Raw) -> None:
-    """Rewrite, in place, the values that the loader reads before ``Notation`` exists, or without
-    it.
+    """Rewrite, in place, the few values that the loader needs before it can build a ``Notation``.
 
-    For example, a denomination gives its series a currency, and a file of bids is compared with its
-    auction's target.
+    For example, it takes a series' currency from the denomination, and compares a file of bids with
+    the auction's target.
     """
     genesis = document.get("genesis")
     fields = [(step.get("body"), "denomination") for _, step in placed_steps(document)]
@@ -128,7 +128,8 @@ def rewrite_early(document: Raw) -> None:
 
 
 def _is_duration(text: str) -> bool:
-    """Whether a metric's bound is a duration, although the s of "2s" may be a currency's sign."""
+    """Whether a value is a duration. This is tested first, because the s of "2s" could also be read
+    as a currency's sign."""
     try:
         parse_duration(text)
     except UnitError:

@@ -2,18 +2,20 @@
 
 A *step* is a planned transaction, and a *change* (from the module ``conditions``) is something like
 a freeze of the buyer's account. The *audit* is the set of checks that judge the executed blocks.
-Before a step that would succeed, each change is tried without committing it.
+Before a step that would succeed, each change is first tried on a preview of the block:
 
 - If the ledger would then refuse the step, the change is made, the step is sent, and the change is
   undone. The deal stays open for the next change, and the audit judges the refusal.
-- If the ledger would ignore the change, it stays in force. The step finally runs under all such
-  changes together, so the audit finds any that the ledger should not have ignored.
+- If the change would make no difference to the step, it is left in force. The step finally runs
+  under all such changes together, so the audit finds any that should have stopped it.
 - Any other change is *decisive*: it would end the deal differently, as when an order lapses. At
   most one is made.
 
 The settlement of queued payments at the end of a block is treated like a step, and written as None.
+
 Conditions that expire are tested by delay: steps come late, and a daily rate (a *fixing*) or a
-vault's attestation may be renewed only after a refusal.
+vault's attestation may be renewed only after a refusal. A *remedy* is a transaction that supplies
+such a missing condition.
 """
 
 from __future__ import annotations
@@ -39,7 +41,8 @@ Blocks: TypeAlias = Iterator[list[Submission]]
 MAX_REMEDIES: Final = 4
 """The maximum number of missing conditions that are supplied for one step."""
 OTHER_ODDS: Final = 5
-"""Every settlement of a deal is obstructed, and at most one in this many other steps."""
+"""A step that settles a deal is always tested with changes; any other step, at most once in this
+many times."""
 RENEWALS: Final = (tx.FxFixing, tx.PriceFixing, tx.VaultAttest)
 """Half of the runs leave these out of the plan, and send them only once a step lacks them."""
 
@@ -52,7 +55,7 @@ class Obstructor:
         self._ledger: Final = ledger
         self._preview: Final = Preview(plan.genesis)
         self._seen: Final[Counter[object]] = Counter()
-        """How often each case has been tested in this run; see ``_is_due``."""
+        """How often each case has been tested in this run; see ``_should_test``."""
         self._block: list[Submission] = []
 
     def blocks(self) -> Blocks:
@@ -69,21 +72,21 @@ class Obstructor:
             time_us = self._preview.block.time_us
 
     def _step(self, step: Submission | None) -> Blocks:
-        """Send a step, perhaps obstructed. None stands for the end of the block."""
-        effect = self._enabled(step)
+        """Send a step, perhaps under changes of its conditions. None is the end of the block."""
+        effect = self._send_remedies(step)
         if not step or _settles(step):
             is_chosen = bool(effect.postings)
         else:
             has_accounts = any(key[0] == kinds.ACCOUNT for key in effect.entries)
-            is_chosen = has_accounts and self._is_due(step.type, OTHER_ODDS)
+            is_chosen = has_accounts and self._should_test(step.type, OTHER_ODDS)
         if effect.code == OK and is_chosen:
-            yield from self._obstructed(step, effect)
+            yield from self._obstruct(step, effect)
         else:
             yield from self._attempt(step)
 
-    def _enabled(self, step: Submission | None) -> Effect:
-        """Supply what a step lacks, and return the effect that it then has. Before each remedy the
-        step is sent once, so that the audit also judges its refusal."""
+    def _send_remedies(self, step: Submission | None) -> Effect:
+        """Send the remedies that a step needs to succeed, and return the effect that it then has.
+        Before each remedy the step is sent once, so that the audit also judges its refusal."""
         block = self._preview.block
         effect = effect_of(block, step)
         if any(key[0] in (kinds.CLAIM, kinds.DVP) for key in effect.entries):
@@ -98,7 +101,7 @@ class Obstructor:
             effect = effect_of(block, step)
         return effect
 
-    def _obstructed(self, step: Submission | None, effect: Effect) -> Blocks:
+    def _obstruct(self, step: Submission | None, effect: Effect) -> Blocks:
         """Send a step under changes of its conditions; ``effect`` is its effect without any."""
         plan = self._plan
         changes = Conditions(plan, self._preview.block, effect).changes()
@@ -112,21 +115,21 @@ class Obstructor:
             if after.equals(effect):
                 ignored.append(change)
             elif after.code == RAISED:
-                # The ledger raised an exception. Send exactly that case, so that the run reports
-                # it.
+                # The ledger raised an exception. Send this very case, so that the run reports it.
                 self._send_accepted(change.steps)
                 yield from self._attempt(step)
                 return
             elif not is_refused or not change.undo:
                 decisive[change.kind] = change
-            elif self._is_due((step and step.type, change.kind), 2):
+            elif self._should_test((step and step.type, change.kind), 2):
                 self._send_accepted(change.steps)
                 yield from self._attempt(step)
                 self._send_accepted(change.undo)
-        # A step that exactly reaches a limit is rare, so no decisive change may take its place.
+        # It is rare that a step exactly reaches a limit and still succeeds. So don't give up such a
+        # test for a decisive change.
         is_at_limit = any(change.kind in LIMITS for change in ignored)
         if decisive and not is_at_limit and plan.one_in(2 if _settles(step) else OTHER_ODDS):
-            # Prefer the first changes, which apply to few steps.
+            # Prefer the changes that are listed first, because few steps offer them.
             made = [plan.stream.pick(list(decisive.values())[: plan.pick(1, 2, None)])]
             self._send_accepted(made[0].steps)
         else:
@@ -153,7 +156,7 @@ class Obstructor:
             trial.commit()
         return effect_of(block, step) if change.steps else None
 
-    def _is_due(self, case: object, odds: int) -> bool:
+    def _should_test(self, case: object, odds: int) -> bool:
         """Decide at random whether to test a case: once in ``odds`` times at first, and less often
         with each test of it in this run."""
         is_due = self._plan.one_in(odds * (1 + self._seen[case]) ** 2)
@@ -189,7 +192,8 @@ class Obstructor:
         self._block.append(trial.step)
 
     def _submission(self, draft: Draft) -> Submission:
-        """Encode a transaction without a reference or approvals, which are good only once."""
+        """Encode a draft as a transaction. Its reference and approvals could be used only once, but
+        a step may be sent several times. So they are left out, and the approvers co-sign."""
         approvers = draft.approving.by if draft.approving else ()
         return Submission.of(0, draft.sender, draft.body, *draft.cosigners, *approvers)
 

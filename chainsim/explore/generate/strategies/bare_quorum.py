@@ -1,10 +1,13 @@
 """Draws runs that end with a bare quorum, in which no honest validator can be spared.
 
-A spare validator hides a peer that has recovered badly. Likewise, a spare *source* (a peer that
-serves a state transfer) hides a transfer that can't switch away from a bad source. Here one
-validator, the *laggard*, falls behind a growing chain, and its return meets obstacles. During or
-after that return, f others, the *deserters*, stop voting for good. The load goes on for more than a
-window of blocks, so the laggard must vote and move its watermarks.
+With more than a quorum of working validators, nobody notices if one has recovered badly. And with
+many good *sources* (peers that serve a state transfer), nobody notices if a transfer can't switch
+away from a bad one. So these runs remove all that slack:
+
+1. One validator, the *laggard*, is away while the chain grows, and meets faults when it returns.
+2. During or after that return, f others, the *deserters*, stop voting for good.
+3. The load goes on for more than a window of blocks, so the laggard must vote and move its
+   watermarks.
 """
 
 from __future__ import annotations
@@ -44,8 +47,8 @@ ONE_TYPE_CHANCE: Final = 300_000
 """Probability (ppm) that a deserter goes on sending one type of message."""
 DESERTIONS: Final = (0, 2, 4, 8, 14)
 """The possible numbers of time-outs from the laggard's return to the desertion. An early desertion
-stops the chain until the laggard votes; before a late one, new checkpoints overtake its
-transfer."""
+stops the chain until the laggard votes. With a late one, the chain goes on, and new checkpoints
+overtake the laggard's state transfer."""
 
 
 def draw_bare_quorum(
@@ -70,16 +73,16 @@ def draw_bare_quorum(
     faults = [FAULTS[stream.pick(("isolate", "crash"))](**away)]
     for deserter in absence.deserters:
         faults += _desertion(draw, deserter, absence.laggard, desertion_us)
-    faults += [*draw_obstacles(draw, absence), _setback(draw, desertion_us)]
+    faults += [*draw_obstacles(draw, absence), _late_fault(draw, desertion_us)]
     if scenario.clients is None and stream.chance(ENTRY_CHANCE):
         failing = stream.sample((absence.laggard, absence.deserters[0]), stream.below(3))
         scenario = replace(scenario, clients=ClientSettings(via=(*failing, absence.sources[0])))
         lost = stream.pick((Request.TYPE, Reply.TYPE))
         faults.append(Mangle(type=lost, drop=True, at=draw.moment_us(), for_=cast.timeout_us))
-    else:  # a client would trust the forged replies of its entry node
+    else:  # Only without entry nodes, because a client would trust a Byzantine one's replies.
         faults = with_minimal_deviations(faults, scenario, model, losses=False)
     faulty = with_faults(_with_growing_chain(draw, scenario, desertion_us), faults)
-    # If the base can't take the added load, no fault fits.
+    # ``with_faults`` keeps only the faults that fit. None does if the base can't take the new load.
     return with_drawn_cap(with_drawn_rules(faulty, model)) if faulty.faults else None
 
 
@@ -117,8 +120,8 @@ def _desertion(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
     return [stream.pick((ignores, forges)), silence]
 
 
-def _setback(draw: Draw, desertion_us: int) -> Fault:
-    """Draw a crash or a loss in the bare quorum, where no other vote replaces a missing one."""
+def _late_fault(draw: Draw, desertion_us: int) -> Fault:
+    """Draw a crash or message loss after the desertion, when every remaining vote is needed."""
     at_us = desertion_us + draw.stream.below(3 * draw.cast.timeout_us)
     during: dict[str, Any] = {"at": at_us, "for_": draw.cast.timeout_us + draw.length_us()}
     lost = tuple(draw.stream.sample(message_types(draw.cast.protocol), 3))
@@ -127,7 +130,8 @@ def _setback(draw: Draw, desertion_us: int) -> Fault:
 
 
 def _with_growing_chain(draw: Draw, scenario: Scenario, desertion_us: int) -> Scenario:
-    """Shrink the window, and add a transfer per time-out until a window after the desertion."""
+    """Shrink the window, and add a load of one payment per time-out. The load lasts for more than a
+    window of blocks after the desertion."""
     interval, timeout_us = draw.stream.pick((1, 1, 2)), draw.cast.timeout_us
     consensus = replace(scenario.consensus, checkpoint_interval=interval, window=2 * interval)
     stop_us = desertion_us + (consensus.window + 4) * timeout_us

@@ -1,16 +1,16 @@
 """Controls the Byzantine validators in a *directed run*, which steers a protocol towards a fork.
 
-The run tries to replace the *incumbent* (the value that is decided, or leading) by a *rival*. The
-*group* is the validators that can currently exchange messages, and a *trial* is an experiment on a
-copy of a node. Each Byzantine validator runs the honest code, and the attacker adds three moves:
+The run tries to replace the *incumbent* (the value that is decided, or leading) by a *rival* value.
+The *group* is the validators that can currently exchange messages. A *phase* is the set of messages
+that share an index, a round and a kind. Each Byzantine validator runs the honest code,
+and the attacker adds three moves:
 
-- It *forges* messages, and sends one only if a trial on its receiver shows a gain. The sender's own
-  code gets the forgery too, and so continues from it.
+- It *forges* a message by changing a genuine one, the *template*. It first delivers the forgery to
+  a copy of the receiver (a *trial*), and sends it only if that shows a ``Gain`` for the attack.
+  The sender's own code gets the forgery too, and so continues from it.
 - It *echoes* honest votes in its own name, so that the group of each partition has its vote.
 - It switches to a *twin*: a second process with the same identity, which boots with an empty disk
   and gets the earlier messages again, except those for the incumbent.
-
-Each ``_PERCENT`` constant is the probability of the event that its docstring describes.
 """
 
 from __future__ import annotations
@@ -34,21 +34,23 @@ from chainsim.users_protocols.protocol_run.trial import image_of
 from scenarios.tables.schedule_spec import TWIN
 
 MAX_CANDIDATES: Final = 16
-"""Maximum number of forgeries in one attempt. Attempts at a decision are frequent, and get half."""
+"""Maximum number of forgeries tried in one attempt. Attempts to cause a decision are frequent, so
+they get half as many."""
 DRAW_EVENTS: Final = 3
-"""Number of events that a seed is charged for drawing one forgery, which takes about as long."""
+"""Drawing a forgery takes about as long as this many events, and counts so in the run's budget."""
 KEEP_RIVAL_PERCENT: Final = 70
-"""A genuine message for a rival is left unchanged, since it already serves the goal."""
+"""The chance of leaving a genuine message for a rival unchanged, as it already serves the goal."""
 OTHER_TEMPLATE_PERCENT: Final = 25
-"""A replacement starts from any known message of the same kind, which tests for replays."""
+"""The chance of forging from an earlier message of the same kind, which tests for replay bugs."""
 ANY_KIND_PERCENT: Final = 15
-"""An unprompted forgery may be of a kind without a round. Votes and proposals have one."""
+"""The chance that an unprompted forgery may be of any kind, not only of one that names a round."""
 DECIDING_KIND_PERCENT: Final = 30
-"""An unprompted forgery is of a kind that makes nodes decide, the shortest way to a fork."""
+"""The chance that an unprompted forgery is of a kind that makes nodes decide."""
 CURRENT_ROUND_PERCENT: Final = 60
-"""An unprompted forgery is for a member's current round, since nodes often ignore other rounds."""
+"""The chance that an unprompted forgery is for a current round; nodes often ignore other rounds."""
 CHANGES: Final = {"genuine": (1, 1, 1, 2), "replayed": (0, 0, 1), "unprompted": (0, 1, 1, 1, 2)}
-"""Number of changes to a template, by its origin. Each risks a refusal, and a replay needs none."""
+"""The possible numbers of changes to a template, by its origin. They are small because each change
+may get the message refused. A replayed message can do harm without any."""
 
 Draw = Callable[[Forgeries], tuple[Message, Any]]
 """Returns a genuine message as the template, and the JSON value of a forgery made from it."""
@@ -68,14 +70,15 @@ class Attacker:
         self._forged_phases: Final[set[tuple[str, Phase]]] = set()
         self._echoed: Final[set[tuple[str, Statement]]] = set()
         self._catch_up_requests: list[Message] = []
-        """The polls that the Byzantine nodes have made at the start."""
+        """The requests for missed decisions that the Byzantine nodes made at the run's start."""
         self.catch_up_kinds: Final[set[str]] = set()
-        """The kinds of message with which the first decider has answered those polls."""
+        """The kinds of message with which the first node to decide answered those requests."""
 
     # Catch-up messages
 
     def prepare_catch_up(self) -> None:
-        """Let the Byzantine nodes poll while their logs are empty, and keep these requests."""
+        """Make the Byzantine nodes ask for missed decisions while their logs are still empty. The
+        requests are kept for ``request_catch_up``."""
         kernel = self._driver.kernel
         start = len(kernel.sent)
         for id_ in kernel.byzantine:
@@ -141,12 +144,15 @@ class Attacker:
     # Forging
 
     def forge_in_phase(self, envelopes: list[Envelope]) -> list[Envelope]:
-        """Return a phase, with a Byzantine node's message replaced if a forgery helps a rival."""
+        """Return the envelopes of a phase. If a Byzantine node sent one of its messages, replace
+        that with a forgery which helps a rival, if one is found."""
         driver = self._driver
-        own = [envelope.message for envelope in envelopes if envelope.message.id in self._forgeries]
-        if not own or own[0].is_lie or (own[0].id, phase_of(own[0])) in self._forged_phases:
+        ours = [
+            envelope.message for envelope in envelopes if envelope.message.id in self._forgeries
+        ]
+        if not ours or ours[0].is_lie or (ours[0].id, phase_of(ours[0])) in self._forged_phases:
             return envelopes
-        genuine = own[0]
+        genuine = ours[0]
         self._forged_phases.add((genuine.id, phase_of(genuine)))
         is_for_rival = self._goal.is_rival(driver.values_of(genuine))
         if is_for_rival and self._choices.chance(KEEP_RIVAL_PERCENT):
@@ -154,7 +160,7 @@ class Attacker:
         rest = [envelope for envelope in envelopes if envelope.message is not genuine]
         receivers = [envelope.receiver for envelope in envelopes if envelope.message is genuine]
         for receiver in self._targets(receivers):
-            image = image_of(receiver)
+            image = image_of(receiver)  # a snapshot, from which the trials make their copies
             if image is None:
                 break
             others = [envelope.message for envelope in rest if envelope.receiver == receiver.id]
@@ -217,7 +223,8 @@ class Attacker:
             if forged := driver.lies.tell_content(sender, template, data.decode()):
                 driver.take_sent()
                 driver.held_back.update(dict.fromkeys(Envelope(forged, id_) for id_ in forged.to))
-                # Only one node may learn of a decision, but a rival needs every vote.
+                # A forged decision goes only to the node on which it was tried. Any other forgery
+                # goes to the whole group, because a rival needs all of their votes.
                 receivers = [trials.receiver.id] if gain == Gain.DECISION else driver.group
                 return [Envelope(forged, id_) for id_ in receivers]
         return []

@@ -1,8 +1,10 @@
-"""Finds how long after the market's close the last settlement that the faults delayed took place.
+"""Measures the *overrun*: how much value the faults delayed past the market's close, and how long.
 
-Unlike an ``Extension`` of the business day, which ends at midnight, this includes what settles on a
-later day. A row's *twin* is the same settlement in the run without faults. A *unit of valuation* is
-the home currency, or an asset that has no exchange rate to it.
+If a payment that was due before a close at 17:00 settles at 9:00 the next day, the overrun is 16
+hours. (An ``Extension`` of the business day is a different measure, which ends at midnight.)
+
+A settlement's *twin* is the same settlement in the run without faults. A *unit of valuation* is the
+home currency, or an asset that has no exchange rate to it.
 """
 
 from __future__ import annotations
@@ -28,9 +30,10 @@ class Overrun(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...]:
-    """The overrun in each unit that has one. ``table`` is joined with that without faults."""
+    """Returns one overrun for each unit of valuation in which something settled after a close.
+    The rows of ``table`` must already be matched with their twins."""
     values = defaultdict[str, Counter[str]](Counter)
-    longest: dict[str, tuple[int, int]] = {}
+    longest: dict[str, tuple[int, int]] = {}  # unit -> (time after the close, the close)
     for row in table.rows:
         for account, twin in row.comparisons.items():
             close_us = _missed_close_us(row, table)
@@ -38,7 +41,7 @@ def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...
                 continue
             is_delayed = row.settled_us - twin.settled_us > table.tolerance_us
             if twin.settled_us > close_us and not is_delayed:
-                continue  # it is as late without the faults
+                continue  # The settlement is just as late without the faults.
             for asset, minor in row.by_asset(account, row.value(account), valuation):
                 unit = valuation.unit_of(asset)
                 values[unit][asset] += minor or 0
@@ -57,10 +60,12 @@ def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...
 
 
 def _missed_close_us(row: Movement, table: SettlementTable) -> int | None:
-    if row.due.overtime:  # also if an extension of the day keeps the row on time
+    """The time of the close that a settlement missed; None if it missed none."""
+    if row.due.overtime:  # This is set even if the day was extended, so that the row is on time.
         return row.due.overtime.close_us
     if table.clock.hours or row.plan.at_us is None:
         return None
-    # Midnight counts even if the scenario opens no business days, so that nothing is ever late.
+    # A market without opening hours closes at midnight. That counts here even in a scenario
+    # without business days, whose settlements are never marked as late.
     midnight_us = table.clock.cut_off(row.plan.at_us)
     return midnight_us if (row.settled_us or 0) > midnight_us else None

@@ -47,6 +47,7 @@ DVP_STEPS: Final[dict[str, str]] = {
 }
 
 CANCELLING: Final = types_with("cancels trades")
+"""The transaction types that may cancel open trades as a side effect."""
 
 COMPARED: Final = (
     "running_total_pkr_m",
@@ -76,7 +77,8 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
     # A step that was refused and sent again counts once, with its last attempt.
     superseded = (row.position for row in tables.requests.rows if row.is_superseded)
     repeats = {*superseded, *tables.requests.copies}
-    for receipt in chain.from_iterable(map(all_receipts, blocks)):  # once: there may be a million
+    # Make a single pass, because there may be a million receipts.
+    for receipt in chain.from_iterable(map(all_receipts, blocks)):
         if receipt.code == "OK":
             meter.add(receipt)
         elif (receipt.height, receipt.index) not in repeats:
@@ -94,7 +96,9 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
     }
     clock = clock_of(scenario)
     delays = AuctionDelays(tables.requests, tables.settlements.tolerance_us)
-    settled_on = {  # after an outage, the ledger's date lags behind the real one
+    # The day on which each auction settled. With 24-hour days it comes from the clock, because the
+    # ledger's own date lags behind after an outage.
+    settled_on = {
         row.reference: clock.date(row.settled_us) if clock.is_real else row.ending.day
         for row in tables.obligations
         if row.kind == "allotment" and row.debtor and row.ending and row.settled_us is not None
@@ -140,8 +144,11 @@ def _standing(report: AuctionReport, settled_on: date | None) -> str:
 
 
 def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
-    """Reads a real auction's published bids from the bundled CSV file, by bid number. The file
-    assumes full payment, so cash columns are dropped from the first bid not paid in full."""
+    """Reads a real auction's published bids from the bundled CSV file, by bid number.
+
+    The published cash columns assume that every bid was paid in full. If one was not in this run,
+    they aren't comparable from that bid on, so they are dropped there.
+    """
     rows = csv.DictReader(data_text(f"{log}-bids.csv").splitlines())
     published = {int(row["bid_no"]): row for row in rows}
     for row in dropwhile(lambda bid: bid.in_full, report.rows):
@@ -151,7 +158,8 @@ def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
 
 
 def _row(row: BidRow, published: dict[str, str], places: int) -> AuctionRow:
-    # Another bid may reuse the number; only the logged bid has published figures.
+    # A scenario may give a logged bid's number to a different bid. So show the published figures
+    # only if the amount and the price match too.
     same_amount = published.get("bid_amount_pkr_m") == str(row.bid_amount_pkr_m)
     same = same_amount and published.get("bid_price_per_100") == str(row.bid_price_per_100)
     return AuctionRow(

@@ -1,7 +1,8 @@
 """Builds the rows of the table of settlements for an issuer's coupons and redemptions.
 
 Both paid and outstanding ones get rows. ``Books`` is the money checks' copy of the ledger's state.
-Coupons are numbered from 1, and the number 0 stands for the redemption.
+Coupons are numbered from 1, and the number 0 stands for the redemption. A row is a ``Movement``,
+and covers one coupon or redemption with the amounts of all its holders.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from nodes.ledger.values.receipts import Receipt
 
 
 def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:
-    """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
+    """Yields one row for each coupon or redemption among the payments of one transaction."""
     by_number: dict[int, list[Income]] = defaultdict(list)
     for payment in income:
         by_number[payment.number].append(payment)
@@ -65,9 +66,10 @@ def outstanding(books: Books, today: date) -> Iterator[Movement]:
 def _unpaid(
     books: Books, security: Security, number: int, amounts: Mapping[str, int | None]
 ) -> Movement:
-    """An outstanding coupon or redemption with the tax and the cash accounts of its payment."""
+    """The row of an unpaid coupon or redemption, with the tax that its payment would withhold."""
     series, taxed, cash_accounts = security.terms, {}, {}
     for account in filter(books.accounts.__contains__, amounts):
+        # The taxable income is the coupon or, at redemption, the discount on the face value.
         income = amounts[account] if number else books.discounts[account, series.id]
         if series.tax and income:
             taxed[account] = taxes.owed(books, series, account, income)
@@ -80,8 +82,10 @@ def _unpaid(
 def _obligation(
     books: Books, security: Security, number: int, amounts: Mapping[str, int | None], payout: Payout
 ) -> Movement:
-    """The coupon of this number or, for 0, the redemption."""
+    """The row of the coupon with this number or, for 0, of the redemption."""
     series = security.terms
+    # The payment day under the current calendar, and under that of the genesis. They differ if a
+    # holiday was declared during the run.
     day, original_day = (
         schedule(series, closed)[number - 1].payment_date
         if number
@@ -107,14 +111,15 @@ def _tax_account(security: Security) -> str:
 def _holdings(books: Books, security: Security) -> dict[str, int]:
     """The face value of a security that each account holds, except the issuer's accounts."""
     issuer = books.accounts.get(security.terms.issuer_account)
-    own = set(books.accounts_of.get(issuer.owner, ())) if issuer else ()
-    holders = (account for account in security.holders if account not in own)
+    issuers_accounts = set(books.accounts_of.get(issuer.owner, ())) if issuer else ()
+    holders = (account for account in security.holders if account not in issuers_accounts)
     return {account: books.held(account, security.terms.id) for account in holders}
 
 
 def _unrecorded(books: Books, security: Security, dates: CouponDate) -> DueCoupon | None:
-    """A coupon that is due although the ledger has not reached its record date; it is owed to the
-    current holders. None if the coupon predates the chain or the series."""
+    """Estimates a coupon that is payable but has no recorded holders, because the ledger's date
+    lags behind. The current holders count as entitled. Returns None if the ledger has passed the
+    payment day, since the coupon then predates the chain or the series."""
     day = dates.payment_date
     if day < books.genesis.first_business_day or (books.today and day <= books.today):
         return None
