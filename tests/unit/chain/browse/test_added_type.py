@@ -50,6 +50,7 @@ def test_an_added_type_of_transfer_is_listed_booked_and_proven(tmp_path):
     ledger = tmp_path / "nodes/ledger"
     for name, text in (
         ("settlement/payments.py", GIFT),
+        ("request_execution.py", 'HANDLERS["PAYMENT_GIFT"] = payments.give\n'),
         ("roles.csv", "PAYMENT_GIFT,dealer,,LICENSED,no,,\n"),
     ):
         with (ledger / name).open("a") as file:
