@@ -15,6 +15,8 @@ request that names one (``Submit.via``) goes only to that node, and only that no
 After a restart the client resends its pending requests (``client_log``) and continues with the next
 number. If the disk is lost, that number comes from the clock, as in Castro and Liskov's paper. No
 earlier request has it, because no client signs one request per microsecond.
+
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -56,8 +58,8 @@ class Client:
 
     ``party`` is its name in the ledger and ``signer`` its key. ``cosigners`` are the keys of
     parties that countersign, locally, when ``Submit`` names them. If the known committee stays
-    silent, the client asks the whole directory for the current one. ``keys_of`` returns the present
-    public keys of an entry node, which may be in no committee: its operator announces them.
+    silent, the client asks all known nodes (the *directory*) for the current one. ``keys_of``
+    returns the public keys of an entry node, which need not be in any committee.
     """
 
     def __init__(
@@ -156,15 +158,15 @@ class Client:
         self._retries.postpone(skip.moved_us[RETRANSMIT], skip.periods[self.id][RETRANSMIT])
 
     def steady_requests(self, now_us: int) -> list[Request]:
-        """The open requests, if the client does nothing but retransmit them at its longest
-        interval; otherwise none."""
+        """Return the open requests if the client only keeps broadcasting them at its longest retry
+        interval, so that the simulator can fast-forward it. Otherwise return an empty list."""
         waiting = self._outstanding.values()
         if any(id_ not in self.committee for id_ in self._directory):
-            return []  # it also asks these nodes for a newer committee
+            return []  # it also asks the nodes outside the committee for a newer one
         if any(open_.later for open_ in waiting):
-            return []  # it also asks for the proof of a later epoch
+            return []  # it has replies from a later epoch, and also asks for that epoch's proof
         if any(map(self._via, self._outstanding)):
-            return []  # these are not broadcast
+            return []  # requests with an entry node are not broadcast
         is_steady = self._retries.is_steady(self._elapsed.peek(now_us))
         return [open_.request for open_ in waiting] if is_steady else []
 
@@ -309,7 +311,8 @@ class Client:
         agreeing = [who for who, result in open_.answers.items() if result == reply.result]
         if len(agreeing) < self._replies_needed(committee):
             return effects
-        # One of these is honest, so the lowest of their views is no higher than a real one.
+        # At least one of these validators is honest, so the lowest of their views can't be forged
+        # to lie in the future.
         view = min(open_.views[who] for who in agreeing)
         effects += self._accept(reply, now_us)
         if view > self._view:
@@ -346,7 +349,8 @@ class Client:
         return effects
 
     def _send_next(self, now_us: int) -> list[Effect]:
-        """After a result, send the skipped retransmissions and the submissions that now fit."""
+        """After a result, send the retransmissions that the rate limit had skipped, and the queued
+        submissions that now fit into the window."""
         effects: list[Effect] = []
         for request in self._retries.make_up():
             effects += self._send_addressed(request) or self._send(request)
@@ -414,22 +418,23 @@ class Client:
     def _retransmit(self, now_us: int) -> list[Effect]:
         """Resend overdue requests to all validators and re-arm the timer."""
         effects: list[Effect] = []
-        behind = unanswered = False
+        is_behind = unanswered = False
         for open_ in self._retries.take_due(now_us):
             if addressed := self._send_addressed(open_.request):
                 effects += addressed
                 continue
             effects.append(Broadcast(self.committee.ids, open_.request))
-            behind = behind or bool(open_.later)
+            is_behind = is_behind or bool(open_.later)
             unanswered = unanswered or not (
                 open_.answers or open_.later or open_.sent < MAX_UNANSWERED
             )
         # If no known validator answers, all of them may have been replaced, so ask other nodes too.
         others = tuple(id_ for id_ in self._directory if unanswered and id_ not in self.committee)
-        if behind or others:  # a query or its response was lost or incomplete
+        if is_behind or others:  # a query or its response was lost or incomplete
             effects.append(Compute(signatures=1))
             effects.append(Broadcast(self.committee.ids + others, self._proof_query()))
-            if new_key := self._cosigners.get(self.party):  # its KEY_ROTATE may have executed
+            # During a key rotation, the ledger may already know only the new key, so ask with both.
+            if new_key := self._cosigners.get(self.party):
                 effects.append(Compute(signatures=1))
                 effects.append(Broadcast(self.committee.ids + others, self._proof_query(new_key)))
         return effects + self._retries.set_timer(now_us)

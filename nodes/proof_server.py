@@ -43,6 +43,7 @@ MAX_RECEIPTS: Final = 64
 """The maximum number of receipts per response, unless a single block has more."""
 
 TREES_KEPT: Final = DEFAULT_LIMITS.trees_kept
+"""The default number of checkpoints' state trees that are kept, apart from leased ones."""
 
 
 class ProofServer:
@@ -62,7 +63,7 @@ class ProofServer:
     ) -> None:
         self.leases: Final = Leases(2 * interval_us)
         self.leased: tuple[Sequence, ...] = ()
-        """The checkpoints that observers were still verifying at the last stable checkpoint."""
+        """The heights of the checkpoints that were leased when ``settle`` was last called."""
         self._limits: Final = limits
         self._id: Final = id_
         self._chain: Final = chain
@@ -78,7 +79,7 @@ class ProofServer:
 
     def keep(self, sequence: Sequence, tree: StateTree) -> None:
         """Retain a checkpoint's state tree, evicting the oldest ones that no observer is using."""
-        if not self._observers:  # only they may ask, and old trees are large
+        if not self._observers:  # nobody could ask, so don't spend memory on old trees
             return
         self._trees.pop(sequence, None)
         self._trees[sequence] = tree
@@ -107,7 +108,8 @@ class ProofServer:
             return None
         if not self.may_ask(question, now_us):
             return None
-        # Only the next FETCH-PROOF moves a lease up, so the blocks of served headers stay.
+        # Renew the observer's lease at its present height, so that the blocks whose headers it got
+        # are not pruned. The lease moves up only when the observer asks for a newer checkpoint.
         leased = self.leases.height(question.sender, now_us) or question.slot()[1]
         self.leases.grant(question.sender, leased, now_us)
         return self._table[type(question)](epoch, question)

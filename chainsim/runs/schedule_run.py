@@ -1,8 +1,9 @@
 """Runs a scenario that has a ``[schedule]``, and presents the outcome as an ordinary run result.
 
 A *schedule* is a fixed list of steps, such as deliveries, time-outs and restarts, for the consensus
-protocol alone, without ledger or clients. The run's *account* tells those steps in words, and its
-*notation* gives the blocks short names.
+protocol alone, without ledger or clients. The result includes an *account*: a narrative of the
+steps for the user, which a ``Teller`` writes. Its ``Notation`` replaces block digests by short
+names, and the findings of the checks are reworded to use the same names.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class ScheduledRun:
         teller = Teller(self._kernel, self._finished.account_length)
         self._account: Final = teller.lines()
         self.checks: Final = tuple(
-            _restated(check, teller.notation) for check in self._kernel.judge.results()
+            _reword_check(check, teller.notation) for check in self._kernel.judge.results()
         )
         """The results of the checks, reworded with the account's names for blocks."""
         facts = Facts(
@@ -122,22 +123,22 @@ class ScheduledRun:
         return NodeStatus(up=is_up, view=process.term, active=True, executed=process.decided)
 
 
-def _restated(check: CheckResult, notation: Notation) -> CheckResult:
-    """The result of a check, with the names that ``notation`` has given in the account."""
+def _reword_check(check: CheckResult, notation: Notation) -> CheckResult:
+    """Rewords the finding of a failed check, so that it names blocks as the account does."""
     if not check.findings:
         return check
     first = check.findings[0]  # such a run ends at its first violation
-    what = str(_named(first.text or first.what, notation))
+    what = str(_reword_text(first.text or first.what, notation))
     if blocks := notation.definitions():
         what = with_blocks(f"{what}.", blocks)
     finding = replace(first, what=what, text=None)
-    # The account has no heights, and the finding itself names the index.
+    # Omit the height from the text: the account shows none, and the finding names the log index.
     return replace(check, detail=str(replace(finding, height=0)), findings=(finding,))
 
 
-def _named(part: object, notation: Notation) -> object:
+def _reword_text(part: object, notation: Notation) -> object:
     """Rewrites a finding's text, or one of its arguments, in the account's notation."""
     if isinstance(part, Text):
-        arguments = [_named(argument, notation) for argument in part.arguments]
+        arguments = [_reword_text(argument, notation) for argument in part.arguments]
         return Text(part.template.replace(" in term ", " in round "), *arguments)
     return notation.named(part) if isinstance(part, str) else part

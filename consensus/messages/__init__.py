@@ -1,9 +1,9 @@
 """Protocol messages, each an immutable struct (``consensus/pbft/README.md`` lists them).
 
-Every message carries the chain id (the genesis hash), the epoch, its sender and a signature
-over ``signing_bytes``: the canonical encoding of the type's domain tag and all other fields
-(of a PRE-PREPARE the batch is left out: the digest commits to it). Inside the simulation one
-object is shared by all its receivers, so what is derived from it is computed once.
+Every message carries the chain id (the genesis hash), the epoch, its sender and a signature. The
+signature covers ``signing_bytes``: the canonical encoding of the type's domain tag and of all other
+fields. A PRE-PREPARE's batch is left out, because its digest commits to it. In a simulation, all
+receivers share one message object, so derived values such as ``signing_bytes`` are computed once.
 """
 
 from __future__ import annotations
@@ -143,9 +143,10 @@ M = TypeVar("M", bound=Message)
 
 
 def union_of(own: Iterable[type[Message]], certificate: type[Certificate]) -> Any:
-    """The type of all messages of a protocol: its own, and those that it shares with others.
+    """Build the union type with which a protocol decodes messages: its ``own`` types and the
+    ``SHARED`` ones. ``certificate`` is the protocol's proof that a batch was decided.
 
-    Raises ``TypeError`` on reading if two types share a tag.
+    msgspec raises ``TypeError`` for this union if two types share a tag.
     """
     shared = (CertifiedBatch[certificate] if kind is CertifiedBatch else kind for kind in SHARED)  # type: ignore[valid-type]
     return Union[(*own, *shared)]
@@ -165,7 +166,8 @@ _DECODER: Final = msgspec.msgpack.Decoder(ConsensusMessage)
 def rewritten(
     message: M, before_signing: Callable[[Message], Message], name: str = "before_signing"
 ) -> M:
-    """Apply a replica's hook. Raises ``TypeError`` if a user's override returns another type."""
+    """Pass a message through a replica's hook ``before_signing``, which users may override to
+    change it. Raises ``TypeError`` if the hook returns another type."""
     result = before_signing(message)
     if not isinstance(result, type(message)):
         raise TypeError(
@@ -179,7 +181,7 @@ def signed(message: M, signer: Signer) -> M:
     """``message`` with its signature set."""
     payload = message.signing_bytes
     result = msgspec.structs.replace(message, signature=signer.sign(payload))
-    result.__dict__["signing_bytes"] = payload
+    result.__dict__["signing_bytes"] = payload  # fill the cache; signing doesn't change them
     return result
 
 

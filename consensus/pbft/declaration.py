@@ -19,7 +19,8 @@ from consensus.types import Sequence, View
 
 
 def _backs(record: Any) -> Place | None:
-    """The (view, sequence, digest) that a log record proves prepared; None for other records."""
+    """Return the (view, sequence, digest) of the prepared certificate in a record of the replica's
+    disk log; None for other records."""
     if not isinstance(record, PreparedRecord):
         return None
     proposal = record.certificate.pre_prepare
@@ -27,7 +28,8 @@ def _backs(record: Any) -> Place | None:
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Return the decision or NEW-VIEW behind the milestone ``event``, for fork forensics."""
+    """Fetch the proof of an event that a replica has just announced, for the analysis of forks: the
+    commit certificate for "committed", or the NEW-VIEW for "new-view-entered". Otherwise None."""
     core = replica.core
     if event == "committed":
         slot = core.slots.get(sequence)

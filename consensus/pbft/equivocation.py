@@ -1,9 +1,9 @@
 """Finds validators that signed contradicting messages, by comparing certificates (rule 33).
 
-Votes and proposals also arrive inside other messages: PRE-PREPAREs and PREPAREs in the P of a
-VIEW-CHANGE, COMMITs in commit certificates. If one of them names another digest than this replica
-holds for the same view and sequence, both signed messages are at hand. Only digests are compared,
-and nothing extra is stored.
+Votes and proposals also arrive inside other messages: PRE-PREPAREs and PREPAREs in the prepared
+certificates of a VIEW-CHANGE, and COMMITs in commit certificates. Such a message may name another
+digest than the one that this replica holds from the same signer, view and sequence. The two signed
+messages then prove the equivocation. Only digests are compared, and nothing extra is stored.
 """
 
 from __future__ import annotations
@@ -19,21 +19,21 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
     """Report conflicts of a VIEW-CHANGE's prepared certificates with the log or ``others``."""
     shown = {certificate.sequence: certificate for certificate in message.prepared}
     for sequence, certificate in shown.items():
-        _against_slot(core, sequence, certificate)
+        _compare_with_slot(core, sequence, certificate)
     for other in others:
         for held in other.prepared:
             same_slot = shown.get(held.sequence)
             if same_slot is not None:
-                _against(core, held, same_slot)
+                _compare_pair(core, held, same_slot)
 
 
-def _against_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None:
+def _compare_with_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None:
     """Report conflicts of a peer's certificate with this replica's own slot."""
     slot = core.slots.get(sequence)
     if slot is None:
         return
     if slot.certificate is not None:
-        _against(core, slot.certificate, shown)
+        _compare_pair(core, slot.certificate, shown)
     if slot.view != shown.view:
         return
     if slot.pre_prepare is not None and slot.pre_prepare.digest != shown.digest:
@@ -41,7 +41,7 @@ def _against_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None
     compare(core, slot.prepares.votes.values(), shown.prepares)
 
 
-def _against(core: Core, held: PreparedCertificate, shown: PreparedCertificate) -> None:
+def _compare_pair(core: Core, held: PreparedCertificate, shown: PreparedCertificate) -> None:
     """Report the members that signed both of two conflicting certificates of one view."""
     if held.view != shown.view or held.digest == shown.digest:
         return

@@ -36,7 +36,8 @@ class Tally:
             if slot is None or vote.view != core.slot_view:
                 return MORE
             ballot: Ballot[Any] = slot.commits
-            # In any other phase no COMMIT can advance the slot, which 0 stands for.
+            # ``needed`` is the count at which the slot advances. It is 0 in the phases in which no
+            # number of these votes can advance it.
             needed = core.committee.quorum if slot.phase is PREPARED else 0
         elif kind is Prepare:
             slot = core.slots.get(vote.sequence)

@@ -23,9 +23,10 @@ class Copies:
         self._core: Final = core
 
     def count(self, message: Message, now_us: int) -> int:
-        """Discard a copy of a message that is held, bypassing the full message handler.
+        """Discard ``message`` if the replica already holds it, without calling its handler.
 
-        Return 0, the number of signatures checked, or ``MORE`` if ``handle`` must take the message.
+        Return the number of signatures checked, which is 0 for a duplicate. Return ``MORE`` if the
+        caller must pass the message to the replica's ``handle`` after all.
         """
         kind = type(message)
         if kind is not Prepare and kind is not Commit and kind is not Proposal:
@@ -43,9 +44,11 @@ class Copies:
             position = core.committee.positions.get(copy.sender, -1)
             held = None if ballot is None else ballot.votes.get(position)
         # Comparing by identity is enough, because simulated nodes share message objects.
-        if held is not message or not (is_decided or core.is_open):  # it may be buffered
+        # While the replica can't work on the next height, the handler may buffer even a duplicate.
+        if held is not message or not (is_decided or core.is_open):
             return MORE
-        if core.transfer.due or core.catch_up.back_off.active:  # these act after any event
+        # A due state transfer, or a catch-up that is under way, can act after any message.
+        if core.transfer.due or core.catch_up.back_off.active:
             return MORE
-        core.elapsed.at(now_us)  # as for any event, in case the clock is set back later
+        core.elapsed.at(now_us)  # record the time, as the full path does: clocks can jump back
         return 0

@@ -37,6 +37,7 @@ class Core:
     """One validator's log and volatile state, and the effects of the current event."""
 
     before_signing: Callable[[Message], Message]
+    """The replica's hook, with which a subclass can change each message before it is signed."""
 
     def __init__(self, environment: Environment) -> None:
         self.env: Final = environment
@@ -45,13 +46,13 @@ class Core:
         shortest_us = environment.parameters.view_change_timeout_us // 2
         self.heartbeat_us: Final = max(1, shortest_us // HEARTBEATS_PER_TIMEOUT)
         self.timeout_us: Final = HEARTBEATS_PER_TIMEOUT * self.heartbeat_us
-        """T, the shortest election time-out."""
+        """The shortest election time-out, which is also the length of a lease."""
         self.effects: Final[list[Effect]] = []
         self.emit: Final = self.effects.append
         self.log: Final = Log(self.emit)
         self.role = Role.FOLLOWER
         self.leader: NodeId = ""
-        """The leader of this term; empty if it is unknown, or has been silent for T."""
+        """The leader of this term; empty if it is unknown, or if its lease has run out."""
         self.commit_index: Sequence = 0
 
     def send(
@@ -72,7 +73,7 @@ class Core:
         self.emit(SetTimer(ELECTION, self.election_timeout_us()))
 
     def accept_leader(self, leader: NodeId) -> None:
-        """Recognise this term's leader for the minimum election time-out (rules 8 and 9)."""
+        """Recognise this term's leader, and start or renew its lease (rules 8 and 9)."""
         self.role = Role.LEADER if leader == self.env.id else Role.FOLLOWER
         self.leader = leader
         self.emit(SetTimer(ELECTION, self.timeout_us))

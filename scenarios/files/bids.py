@@ -2,7 +2,8 @@
 
 A bid's *quote* is its price or its yield; a *non-competitive* bid has none. Bidders that the
 scenario lacks are added to it. Where a file could be misread, the reader raises ``OptionNeeded``,
-which refuses the file and tells the user which option would settle the doubt.
+which refuses the file and tells the user which option would settle the doubt. ``book`` is the table
+that was read from the file, and ``Raw`` is an unvalidated table of the scenario.
 """
 
 from __future__ import annotations
@@ -41,6 +42,7 @@ from scenarios.values.money import Amount, parse_amount, places_of, show_amount
 from scenarios.values.units import LOWEST_YIELD_FRACTION, UnitError
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
+"""The words that the unit of a rate may consist of, as in "% p.a." or "bps"."""
 
 COLUMNS: Final = (
     Column("number", ("bid no", "bid number", "bid", "no", "number", "reference", "sr no", "s no",
@@ -63,10 +65,11 @@ COLUMNS: Final = (
 
 _NON_COMPETITIVE: Final = re.compile(r"n ?c ?b?|non ?comp(etitive)?( bids?)?")
 _TENOR: Final = re.compile(r"\b\d+ ?(d|days?|w|weeks?|m|months?|y|yrs?|years?)\b")
-_OF_AUCTION: Final = re.compile(
+_AUCTION_HEADER: Final = re.compile(
     r"(original )?(tenor|tenure|term|maturity)\b.*"
     r"|(auction|issue|settlement)( date| no| id| number)?"
 )
+"""Matches the header of a column that tells auctions apart, such as "tenor" or "auction date"."""
 
 
 def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
@@ -79,9 +82,10 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     _refuse_several_auctions(book, options)
     _check_security(book, options, series)
     headings = {words(record.section) for record in book.records} - {words(book.records[0].section)}
-    are_kinds = all(_NON_COMPETITIVE.fullmatch(heading) for heading in headings)
-    # Headings within the table count as understood if they only mark the non-competitive bids.
-    account_for(book, COLUMNS, options, used=[SECTION] * are_kinds)
+    # Report the parts of the file that are not used. Headings within the table count as used if
+    # they only mark the non-competitive bids.
+    only_kinds = all(_NON_COMPETITIVE.fullmatch(heading) for heading in headings)
+    account_for(book, COLUMNS, options, used=[SECTION] if only_kinds else [])
     key = _quote_key(book, options, series)
     _move_trailing_minus(book)
     factor = _factor(book, options, key, series)
@@ -118,8 +122,8 @@ def _refuse_several_auctions(book: Table, options: Reading) -> None:
     }
     for index, header in book.unread.items():
         cells = [cell for record in book.records if (cell := record.at(index))]
-        is_like = all(_TENOR.search(words(cell)) or names.ISIN.search(cell) for cell in cells)
-        if not options.ignores(header) and (is_like or _OF_AUCTION.fullmatch(words(header))):
+        has_tenors = all(_TENOR.search(words(cell)) or names.ISIN.search(cell) for cell in cells)
+        if not options.ignores(header) and (has_tenors or _AUCTION_HEADER.fullmatch(words(header))):
             groups[header] = cells
     sections = [record.section for record in book.records]
     groups[SECTION] = [
@@ -162,6 +166,7 @@ def _quote_key(book: Table, options: Reading, series: Raw) -> str:
     other = "price" if key == "rate" else "rate"
     if other in book.headers:
         options.summary.ignored.append(book.headers[other])
+    # For a sukuk without a coupon, the rates set its rental, and so are no yields.
     sets_rental = series.get("instrument") == "sukuk" and "coupon" not in series
     if key == "rate" and series and form is None and not sets_rental:
         options.directory.bid_in_yields(series["id"])
@@ -170,7 +175,8 @@ def _quote_key(book: Table, options: Reading, series: Raw) -> str:
 
 
 def _move_trailing_minus(book: Table) -> None:
-    """Rewrite a rate like 0,055- as -0,055. After an amount, the dash may only mean "no cents"."""
+    """Rewrite a rate like 0,055- as -0,055. Amounts are left alone, since a trailing dash may mean
+    "no cents" there."""
     for record in book.records:
         cell = record.cells.get("rate")
         if cell and (parts := re.fullmatch(r"([\d.,]*\d ?%?)[-\u2212]", str(cell.value))):
@@ -178,8 +184,8 @@ def _move_trailing_minus(book: Table) -> None:
 
 
 def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
-    """The multiplier that converts a column's quotes to percent. Raises ``OptionNeeded`` if their
-    size contradicts the default, as when a workbook stores 8.38 % as 0.0838."""
+    """Return the factor that converts the quotes in the column ``key`` to percent. Raises
+    ``OptionNeeded`` if they don't look like percent, as when a workbook stores 8.38 % as 0.0838."""
     unit = book.units.get(key, "")
     if word := unknown_word(unit, _PER_YEAR):
         text = f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000, per unit'
@@ -204,6 +210,7 @@ def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
     if any("%" in str(cell.value) for cell in cells):
         return Decimal(1)
     is_stated = bool(unit) and all(isinstance(cell.value, str) for cell in cells)
+    # As a fraction, such a negative rate would be absurd, so it must be in percent.
     if key == "rate" and quotes[0] <= LOWEST_YIELD_FRACTION:
         return Decimal(1)
     if key == "rate" and quotes[0] < 0 and highest <= 0 and not is_stated:
@@ -212,6 +219,7 @@ def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
     if 0 < highest < (2 if key == "price" else Decimal("0.3")) and not is_stated:
         text = f'the highest {key} is {highest}; if that means {highest * 100:f} % (else: "%")'
         raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "fraction"})
+    # The upper quartile and the median are used, so that a few typos don't decide.
     if key == "price" and quotes[3 * len(quotes) // 4] > 300 and quotes[len(quotes) // 2] < 2000:
         text = f"the prices reach {highest}; they may be {BASES}; if they are per 1,000"
         raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "per 1000"})
@@ -227,6 +235,8 @@ def _quote(book: Table, cell: CellEntry, factor: Decimal) -> Decimal:
 
 
 def _is_non_competitive(record: Record, key: str) -> bool:
+    """Whether a row is marked as non-competitive. Without a quote, any cell or its heading may say
+    so; with one, only the quote and type columns and cells that contain "comp" count."""
     marks = [
         record.cells[field].value for field in ("price", "rate", "type") if field in record.cells
     ]
@@ -258,8 +268,8 @@ def _numbering(book: Table, options: Reading) -> Callable[[Record], int]:
 
 
 def _check_size(rows: list[Raw], book: Table, series: Raw, options: Reading) -> None:
-    """Warn of bids that aren't multiples of the denomination. Raises ``OptionNeeded`` if amounts
-    without a unit don't seem to be in major units."""
+    """Warn of bids that aren't multiples of the denomination. If the amounts have no unit, and most
+    are such bids or all are tiny, they may be in millions, so ask the user for the unit."""
     tokens = options.decimals
     try:
         step = parse_amount(series.get("denomination"), tokens)

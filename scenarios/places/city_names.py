@@ -29,8 +29,7 @@ def spellings(document: Raw) -> dict[str, str]:
 
 def unify_cities(document: Raw) -> list[str]:
     """Respell the cities in place, and return the spellings that selectors such as ``city:dubai``
-    must use. Before schema 4 of the file format, the cities of nodes and parties stay as
-    written."""
+    must use. Files before schema 4 keep the cities of their nodes and parties as written."""
     if not Meanings.of(document).stated_cities:
         return spell_cities(document)
     # Defaults and shipped files can't be respelled, so their spelling wins.

@@ -48,7 +48,8 @@ def unit_named(word: object) -> UnitName | None:
 
 
 def split_unit(text: str) -> tuple[str, str]:
-    """Split "5 million bbl" into the rest and "barrels"; the second is empty without a unit."""
+    """Split the unit off the end: "5 million bbl" gives ("5 million", "barrels"). The unit is ""
+    if there is none."""
     for match in _ANY_UNIT.finditer(text):
         if match.end() == len(text):
             return text[: match.start()].rstrip(), _plural(match[0])
@@ -56,13 +57,14 @@ def split_unit(text: str) -> tuple[str, str]:
 
 
 def as_ounces(text: str) -> tuple[str, set[str]]:
-    """A text with "oz" in place of each unit, so that it parses as a weight, and those units."""
+    """Replace each unit in ``text`` by "oz", so that the parser for weights accepts it. Return the
+    new text, and the plurals of the replaced units."""
     return _ANY_UNIT.sub("oz", text), set(map(_plural, _ANY_UNIT.findall(text)))
 
 
 def size_in(own: str, other: str) -> Fraction | None:
-    """How many of the unit ``own`` make one ``other``; None unless they are equal, or both
-    weights."""
+    """The size of one ``other`` in the unit ``own``: ``size_in("grams", "kilograms")`` is 1000.
+    None if the units differ and are not both weights."""
     if other == own:
         return Fraction(1)
     return _GRAMS[other] / _GRAMS[own] if other in _GRAMS and own in _GRAMS else None

@@ -2,8 +2,8 @@
 
 Both are *verbs*: actions in a scenario, which the planner expands into transactions. A verb may
 state the account with ``pay_from`` or ``proceeds_to``. Otherwise, a party's name means its *usual*
-account, such as ``ann/cash``. There is a choice only if a verb names a securities account at
-another custodian (the *named* account). The cash then uses the first of these that applies:
+account, such as ``ann/cash``. But a verb may name a securities account at another custodian (the
+*named* account), and then it is unclear where the cash belongs. The first rule that applies wins:
 
 1. That account's ``cash_account``, or an account at its custodian that starts with the currency.
 2. The named account, if the plan uses it for cash: an earlier step pays the currency into it, or
@@ -52,7 +52,7 @@ class CashChoice(NamedTuple):
 
 
 class CashGuess(NamedTuple):
-    """A choice between the usual and the named account, which neither verb nor genesis states."""
+    """A record of a guess between the usual and the named account, for the loader's warning."""
 
     verb: Verb
     side: Side
@@ -73,7 +73,7 @@ class CashAccounts:
         """(account, asset) -> when the plan first pays that asset into the account."""
         self._last_debit_us: Final[dict[tuple[str, str], int]] = {}
         self._orders: Final[dict[str, list[PlannedChange]]] = defaultdict(list)
-        """Account or firm -> the planned changes of its freeze or licence, in order of time."""
+        """Account or firm -> the planned freezes or licence changes that affect it, by time."""
         self.guesses: Final[list[CashGuess]] = []
         self._has_read_plan = False
         self._has_read_unordered = False
@@ -90,8 +90,8 @@ class CashAccounts:
             # Naming another account in ``from`` or ``to`` would move the securities too.
             problem = f'"{names.owner(name, side)}" has several accounts that could hold {currency}'
             raise VerbError(side, f"{problem}; name one in {CASH_FIELDS[side]}") from None
-        # `release` is set if the scenario asks to be planned as an earlier release of chainsim did
-        # it. Each of those knew fewer of the module's rules.
+        # ``release`` is set if the scenario must be planned as an earlier release of chainsim did.
+        # 0.13.0 always took the usual account, 0.14.0 had only rule 1, and 0.15.0 had no fallback.
         if name in names.roles or names.share_custodian(name, usual) or release == "0.13.0":
             return CashChoice(usual)
         if provided := names.cash_account_beside(name, currency):
@@ -128,7 +128,8 @@ class CashAccounts:
         return self._is_frozen(usual, at_us) or self._has_lost_licence(usual, at_us)
 
     def note(self, planned: PlannedChange) -> None:
-        """Take account of a planned transaction. Noting it again changes nothing."""
+        """Record a planned transaction's payments, freeze or licence change, for rules 2 and 3.
+        Recording it twice does no harm."""
         at_us, body = planned.at_us, planned.body
         for source, target, asset in self._movements(body):
             first_us = self._first_credit_us.get((target, asset), at_us)
@@ -141,15 +142,15 @@ class CashAccounts:
             insort(self._orders[body.account], planned, key=attrgetter("at_us"))
 
     def _read_plan(self, verb: Verb) -> None:
-        """Note the plan's other transactions. That plans all verbs once more, so it is put off
-        until a guess needs it."""
+        """Record all other transactions of the plan. That means planning all verbs once more, so it
+        is put off until the first guess."""
         if not self._has_read_plan:
             self._has_read_plan = True
             for planned in self._surroundings.foreseen_steps():
                 self.note(planned)
-        # A scenario that was saved from a test or a live run lists the transactions added to that
-        # run as unordered steps. The file's own verbs were planned without them, and must be
-        # planned alike again. Only verbs that were typed into the run, which come last, see them.
+        # A user can type further transactions into a live run, and a scenario saved from that run
+        # lists them as unordered steps. The file's own verbs were planned before those existed, so
+        # they must ignore them to get the same accounts again. Only typed verbs consider them.
         if verb.typed and not self._has_read_unordered:
             self._has_read_unordered = True
             for planned in self._surroundings.unordered_steps():
@@ -184,11 +185,11 @@ class CashAccounts:
         custodian = min(self._names.custodians_of(account))
         register = Register.of(self._surroundings.genesis)
         for planned in self._orders_until(custodian, at_us):
-            # A fault that names no sender acts through the licensor.
+            # Only the licensor (role ``pvara``) can change a licence; faults act in its name.
             if planned.fault is not None or self._names.roles.get(planned.sender) == "pvara":
                 register.enter(planned.body)
-        # A lapsed licence is left out, unlike in ``LOST_LICENCES``: counting it would change the
-        # accounts that scenarios of earlier releases use.
+        # A lapsed licence doesn't count as lost here, although it does elsewhere. Counting it would
+        # change the accounts that scenarios of earlier releases use.
         return register.licence(custodian) in ("SUSPENDED", "REVOKED")
 
     def _orders_until(self, subject: str, at_us: int) -> list[PlannedChange]:

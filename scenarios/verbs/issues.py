@@ -41,7 +41,7 @@ from scenarios.verbs.surroundings import Surroundings
 
 
 class Issues:
-    """Expands the issues of one run, in the order in which they are planned."""
+    """Turns the ``issue`` verbs of one scenario into transactions, in the order of planning."""
 
     def __init__(
         self,
@@ -51,7 +51,8 @@ class Issues:
         reports: Reports,
         notes: list[tuple[Verb, str]],
     ) -> None:
-        """The choices that the author of a verb may not expect are appended to ``notes``."""
+        """``surroundings`` describes the market and the other workloads. If a verb is carried out
+        in a way that its author may not expect, a remark is appended to ``notes``."""
         self._surroundings: Final = surroundings
         self._days: Final = surroundings.days
         self._names: Final = names
@@ -63,15 +64,17 @@ class Issues:
         self._prices: Final[dict[tuple[str, int], Decimal]] = {}
         """The price that verbs give to each commodity on each business day."""
         self._fixed_us: Final[dict[tuple[str, int], int]] = {}
-        """(commodity, day) -> when the first verb without ``wait = false`` fixes that price."""
+        """(commodity, day) -> the time of the earliest verb that fixes that price. Verbs with
+        ``wait = false`` don't count, because other verbs don't wait for them."""
 
     def foresee(self, verbs: Iterable[Verb]) -> None:
-        """Make attestations cover the metal of verbs that begin earlier, but are planned later."""
+        """Record the deposits of verbs that are planned later, but may happen earlier. An
+        attestation must cover all metal that was deposited up to its time."""
         references = set()
         for verb in verbs:
             if not verb.issue or verb.at is None or (verb.by, verb.reference) in references:
                 continue
-            if verb.reference:  # A repetition deposits nothing.
+            if verb.reference:  # A verb that repeats a reference is a duplicate, and is skipped.
                 references.add((verb.by, verb.reference))
             with suppress(VerbError):  # reported when the verb is planned
                 money = self._names.money(verb.issue, "issue")
@@ -134,12 +137,13 @@ class Issues:
                 # The ledger mints only against a recent statement of the vault.
                 parts.insert(0, Part(report.vault, tx.VaultReport(series=series.id)))
             return parts
-        if series.id in self._surroundings.attested:  # Another would replace the scenario's own.
+        # If a workload attests this series itself, a second attestation would overwrite that one.
+        if series.id in self._surroundings.attested:
             return [*self._fixing(verb, series, at_us), mint]
         vault = self._names.with_role("vault")
         fixing = self._fixing(verb, series, at_us)
         self._deposits[series.id].append((at_us, goods.amount))
-        # Redemptions are not deducted: if one fails, its tokens must still be covered.
+        # Attest all deposits so far. Redemptions are not deducted, because they might fail.
         weight = sum(units for since_us, units in self._deposits[series.id] if since_us <= at_us)
         attestation = tx.VaultAttest(series=series.id, bars=(tx.Bar(series.id, weight),))
         return [Part(vault, attestation), *fixing, mint]
@@ -165,7 +169,7 @@ class Issues:
             problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
             raise VerbError("price", f"{problem} on {date}; give that price, or none")
         if verb.wait is not False:
-            # Ordered issues of one commodity follow each other, so only the first needs to fix it.
+            # Issues of one commodity wait for each other, so only the day's first fixes the price.
             if self._fixed_us.get(key, at_us + 1) <= at_us:
                 return []
             self._fixed_us[key] = at_us
@@ -174,8 +178,11 @@ class Issues:
     # Debt
 
     def _is_auctioned(self, verb: Verb, series: Series, account: Account) -> bool:
-        """Whether debt is issued by an auction instead of an offer. Only an auction accepts a rate,
-        or settles at once under rules that lack ``direct_offers``. But only a bank can bid."""
+        """Whether debt is issued by an auction instead of an offer.
+
+        An auction needs a bank as the buyer. It is chosen if the issue is quoted as a rate, which
+        an offer can't be, or if the ledger's rules would make an offer wait for the next day.
+        """
         rules = self._surroundings.genesis.rules
         is_bank = self._names.roles[account.owner] == "dealer"
         if not (is_bank and rules.settlement_days) or series.sealed:
@@ -190,7 +197,9 @@ class Issues:
         names = self._names
         series, size, agent = names.series[face.asset], face.amount, names.with_role("sbp")
         if (sender := self._sender(verb, series)) != names.owner(series.issuer_account, ""):
-            agent = sender  # the central bank acts only for the issuer, so the ledger refuses this
+            # The verb names a party that is not the issuer. Let that party send, so that the ledger
+            # refuses it; the central bank would succeed.
+            agent = sender
         rules = auction_rules(series)
         by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
         quote_e4 = self._quote_e4(verb, series, by_rate=by_rate)
@@ -207,7 +216,8 @@ class Issues:
         )
         allotment = tx.Allotment(account.owner, bid.reference, size)
         settlement = tx.AuctionSettle(auction=id_)
-        # An auction can't be cancelled, but it can end without a sale until it is closed.
+        # ``undo`` cleans up if the verb fails. An auction can't be cancelled, so it is closed with
+        # nothing sold.
         undo = (
             Part(agent, tx.AuctionClose(auction=id_, cutoff_e4=quote_e4, amount=0)),
             Part(agent, tx.AuctionAllot(auction=id_, allotments=())),
@@ -284,9 +294,9 @@ class Issues:
         ]
 
     def _distributors(self, account: Account) -> tuple[str, ...]:
-        """The firms through which the offer takes orders: the custodian of the buyer's account. If
-        the ledger takes no orders through that firm, the offer names none, so that the refusal of
-        the order gives the reason."""
+        """Return the firms through which the offer takes orders: the buyer's custodian. A custodian
+        whose role may not take orders is left out. The offer then still opens, and the ledger
+        refuses the order instead, with a clearer reason."""
         roles = (
             ("vasp", "dealer") if self._surroundings.genesis.rules.banks_subscribe else ("vasp",)
         )

@@ -1,10 +1,11 @@
 """The workload ``auction``: plans the transactions of a government's auction of debt, from its
 opening to its settlement. The bids come from the scenario, or from a published log.
 
-The central bank (role ``sbp``) reads the bids on the ledger and decides the cut-off: the price at
-which the target is reached, bids taken from the highest price down. Everything else follows by the
-ledger's rules. A bid in a rate is ranked by its negated rate, so that higher is always better.
-Names that end in ``_e4`` are in ten-thousandths.
+The central bank (role ``sbp``) takes the bids on the ledger from the highest price down, until the
+target is reached. The price of the last bid taken is the cut-off. A bid that quotes a rate is
+ranked by the negated rate, so that higher is always better. Names that end in ``_e4`` are in
+ten-thousandths. The ``_problems`` methods validate the workload while the scenario is loaded;
+there, ``whole(x)`` tells whether ``x`` was parsed without errors.
 """
 
 from __future__ import annotations
@@ -119,15 +120,15 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
 
 
 def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
-    """The bids of a shipped log with this name, or of an inline list. A bid in a rate gets the
-    negated rate as its price."""
+    """Return the bids of an inline list, or of the shipped log that ``bids`` names. If a bid quotes
+    a rate, its ``price_e4`` is the negated rate."""
     if isinstance(bids, str):
         return bid_log(bids)
     log = []
     for index, bid in enumerate(bids, start=1):
         number = index if bid.number is None else bid.number
-        worth = -bid.rate if bid.rate is not None else bid.price or 0
-        amount, price_e4 = parse_amount(bid.amount).minor, ten_thousandths(worth)
+        quote = -bid.rate if bid.rate is not None else bid.price or 0
+        amount, price_e4 = parse_amount(bid.amount).minor, ten_thousandths(quote)
         log.append(LoggedBid(number, number, amount, price_e4, bid.dealer or "", bid.account or ""))
     return tuple(log)
 
@@ -189,8 +190,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield Submission.of(self.opens, sbp, book.opening)
         for index, (dealer, bid) in enumerate(self.placed_bids(context)):
             yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
-        # These two are planned as if all bids arrive. A fault may lose some, so `revised` lets the
-        # run decide them again from the bids on the ledger.
+        # The close and the allotment are planned as if all bids arrive. A fault may lose bids, so
+        # the run calls `revised` to compute both again from the bids that are on the ledger.
         for at_us, decide in ((self.closes, self._closing), (self.allots, Book.allotment)):
             yield msgspec.structs.replace(Submission.of(at_us, sbp, decide(book)), revised=decide)
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
@@ -203,7 +204,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         return within_limits(self._competitive(), target, ceiling, limit_e4)
 
     def _limits(self) -> tuple[int | None, int | None]:
-        """The stated amount in minor units and the stated cut-off in 10^-4, where there are any."""
+        """Return ``accept`` in minor units and ``cut_off`` in 10^-4; each is None if left out."""
         ceiling = parse_amount(self.accept).minor if self.accept else None
         return ceiling, None if self.cut_off is None else ten_thousandths(self.cut_off)
 
@@ -278,9 +279,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from self._dealer_problems(context)
         amount_problems = list(self._amount_problems(currency))
         yield from amount_problems
-        sound = whole(self.bids) and not bid_problems
-        yield from self._time_problems(context, len(log_of(self.bids)) if sound else 1)
-        if sound and not amount_problems:
+        are_bids_valid = whole(self.bids) and not bid_problems
+        yield from self._time_problems(context, len(log_of(self.bids)) if are_bids_valid else 1)
+        if are_bids_valid and not amount_problems:
             yield from self._decision_problems(currency, dict(context.genesis.decimals))
             yield from self._client_problems(context)
 
@@ -408,7 +409,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 )
 
     def _own_bidders(self, dealers: tuple[str, ...]) -> set[str]:
-        """The dealers that bid for their own accounts; invalid bids are left out."""
+        """Return the dealers that place a valid bid for themselves, rather than for a client."""
         bids: tuple[BidSpec | LoggedBid, ...] = self.bids if isinstance(self.bids, tuple) else ()
         if isinstance(self.bids, str) and self.bids in bid_logs():
             bids = bid_log(self.bids)
@@ -428,8 +429,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             except UnitError as error:
                 yield ScenarioError("cut_off", str(error))
 
-    def _time_problems(self, context: Context, bids: int) -> Iterator[ScenarioError]:
-        last_bid = self.first_bid + (bids - 1) * self.bid_interval
+    def _time_problems(self, context: Context, bid_count: int) -> Iterator[ScenarioError]:
+        last_bid = self.first_bid + (bid_count - 1) * self.bid_interval
         order = (
             ("opens", self.opens),
             ("first_bid", self.first_bid),
@@ -445,6 +446,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("closes", f"expected a time later than the last bid, {seconds}")
         if self.settles > context.duration_us:
             yield ScenarioError("settles", "this time is after the end of the run; raise duration")
+        # With T+n settlement, ``settles`` must come after the opening of the n-th business day.
         days = next((load for load in context.workloads if isinstance(load, Days)), None)
         if self.settlement_days and days and whole(days) and context.day_us:
             timetable = context.timetable(days.start)

@@ -23,6 +23,7 @@ ROLES = ("sbp", "mof")
 """The ledger roles needed: the paying agent (central bank) and the issuer (ministry)."""
 
 _Step = tuple[int, Servicing]
+"""A time, and the transaction to send then: COUPON_DECLARE, COUPON_PAY or REDEEM."""
 
 MAX_DAYS: Final = 10_000
 """The limit on business days in a run (forty years), because planning visits each one."""
@@ -87,17 +88,18 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         numbers = {day: number for number, (_, day) in enumerate(days)}
         by_day: list[list[_Step]] = [[] for _ in days]
         for definition in self._served(context):
-            limits = self._limits(context, definition.series)
+            limits = self._page_sizes(context, definition.series)
             for due, body in servicing(definition.series, closed):
                 first = numbers.get(due)
-                # Nothing is owed up to the day of a definition.
+                # A series that is defined during the run owes nothing on or before that day.
                 if first is not None and definition.at_us < days[first][0]:
                     for number in range(len(days))[first : first + self.attempts]:
-                        by_day[number] += self._timed(body, limits, days[number][0])
+                        by_day[number] += self._schedule(body, limits, days[number][0])
         return [step for steps in by_day for step in steps]
 
     def _served(self, context: Context) -> list[Definition]:
-        """The series that this workload pays. A negative ``at_us`` marks those of the genesis."""
+        """The definitions of the series that this workload pays. Those from the genesis have a
+        negative ``at_us``."""
         known = context.definitions().values()
         if self.series:
             return [defined for defined in known if defined.series.id in self.series]
@@ -109,8 +111,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             if defined.at_us < 0 or (pays_new and defined.series.id not in scripted)
         ]
 
-    def _limits(self, context: Context, series: Series) -> list[int | None]:
-        """For each COUPON_PAY of one coupon, the maximum number of accounts that it pays."""
+    def _page_sizes(self, context: Context, series: Series) -> list[int | None]:
+        """Return the page size of each COUPON_PAY of one coupon; None means all other holders."""
         if self.pages is not None or self.page is None:
             return [self.page] * (self.pages or 1)
         holders = {
@@ -120,7 +122,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         # Trades, auctions and scripts can add holders, so the last page has no limit.
         return [*[self.page] * ((len(holders) - 1) // self.page), None]
 
-    def _timed(self, body: Servicing, limits: list[int | None], day_us: int) -> Iterator[_Step]:
+    def _schedule(self, body: Servicing, limits: list[int | None], day_us: int) -> Iterator[_Step]:
         """Yield a step, or its pages, with their times on the day that begins at ``day_us``."""
         if isinstance(body, tx.CouponDeclare):
             yield day_us + self.declare_after, body
@@ -128,6 +130,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         first_us = day_us + self.pay_after
         if isinstance(body, tx.Redeem):
             first_us = day_us + self.redeem_after
+            # Without ``redeem_pages``, this is [None]: one transaction for all accounts.
             limits = [self.redeem_pages and self.page] * (self.redeem_pages or 1)
         for page, limit in enumerate(limits):
             yield first_us + page * self.page_interval, replace(body, limit=limit)
@@ -138,7 +141,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             yield from context.series_problems(f"series[{index}]", name)
         if self.declare_after >= self.pay_after:
             yield ScenarioError("pay_after", "expected a time later than declare_after")
-        needed = (len(self._limits(context, served.series)) for served in self._served(context))
+        needed = (len(self._page_sizes(context, served.series)) for served in self._served(context))
         pages = self.pages or max(needed, default=1)
         last_page = self.pay_after + (pages - 1) * self.page_interval
         if self.redeem_after <= last_page:

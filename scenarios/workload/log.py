@@ -151,7 +151,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
                 yield row, planned[2]
 
     def ordering(self, context: Context) -> Ordering:
-        # As usual for bulk load, a row doesn't wait for recent steps on the same accounts.
+        # A row is sent at its own time, even if earlier rows on its accounts are not yet final.
         return "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -169,7 +169,9 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
                 by_cause.setdefault(error.cause, []).append((index, error.with_traceback(None)))
         # If many names are unknown, one error lists them all.
         causes = [
-            cause for cause, alike in by_cause.items() if isinstance(alike[0][1], UnknownName)
+            cause
+            for cause, same_cause in by_cause.items()
+            if isinstance(same_cause[0][1], UnknownName)
         ]
         unknown = planner.unknown_names() if causes else []
         if len(unknown) > _FEW_NAMES:
@@ -179,14 +181,15 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
             text = f"{len(unknown):,} names are not known parties or accounts: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
             yield first.at(index, text)
-        # Each remaining cause is reported at the row whose remedy covers the whole group.
-        for alike in list(by_cause.values())[:MAX_PROBLEMS]:
-            index, problem = max(alike, key=lambda item: item[1].rank)
-            count = f" ({len(alike):,} such rows)" if len(alike) > 1 else ""
+        # Report each remaining cause once, at the row of the highest ``rank``, whose fix covers the
+        # other rows. Of several rows before the start of the run, that is the earliest.
+        for same_cause in list(by_cause.values())[:MAX_PROBLEMS]:
+            index, problem = max(same_cause, key=lambda item: item[1].rank)
+            count = f" ({len(same_cause):,} such rows)" if len(same_cause) > 1 else ""
             yield problem.at(index, f"{problem}{count}")
 
     def similar_names(self, context: Context) -> dict[str, str]:
-        """Maps each name in the rows that only resembles a party's or account's name to its id."""
+        """Map each name in the rows that was matched only approximately to the matched id."""
         names = dict.fromkeys(name for row in self.rows for name in (row.from_, row.to))
         return Directory(context, self.cash, self.securities).similar(names)
 

@@ -86,7 +86,7 @@ def accused_across_views() -> Patch:
     def judged(what: Misbehaviour, rules: Rules) -> Verdict:
         return Verdict(True, "two votes at one sequence")
 
-    return swapped((equivocation, "_against", against), (common_core, "verify", judged))
+    return swapped((equivocation, "_compare_pair", against), (common_core, "verify", judged))
 
 
 def any_certificate() -> Patch:

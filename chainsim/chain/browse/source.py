@@ -1,12 +1,12 @@
 """``Source``: a stored chain with what is needed to show it, such as names, units and dates.
 
-All readers in this package share one. The chain comes from a simulated run, from a validator's
-folder, or from a *collected* run, which merges the records of real validators. Its folder may also
-have a *trace* (a log of events) and a summary. A block time is in microseconds since the start of
-the run; in a collected run, since the deployment.
+The pages of the block explorer, such as those of a block or an account, all read from a ``Source``.
+The chain comes from a simulated run, from a validator's folder, or from a *collected* run, which
+merges the records of a deployment's real validators. Its folder may also have a *trace* (a log of
+events) and a summary. A block time is in microseconds since the start of the run or deployment.
 
-Terms, licences, names and business days come from the ledger; runs of releases before 0.12.0 lack
-some of them.
+The terms of series, licences, names and business days are read from the ledger's state. Runs of
+releases before 0.12.0 didn't store all of them.
 """
 
 from __future__ import annotations
@@ -67,7 +67,8 @@ class Present(NamedTuple):
 
 
 class Source:
-    """A run's or a validator's chain. Read its properties only within ``reading``."""
+    """A run's or a validator's chain. Its properties query the database lazily, so use them only
+    inside ``with source.reading():``."""
 
     database: Database
 
@@ -90,7 +91,7 @@ class Source:
         self.present: Final = present
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
-        """Whether it is a deployment's run, whose trace counts from another start than blocks."""
+        """Whether this is a collected run. Its trace and its blocks have different times 0."""
         # A run with a ``schedule`` tests consensus without a ledger. Release 0.9.0 stored no
         # database for such a run.
         self._path: Final = None if summary and summary.schedule else path
@@ -131,12 +132,13 @@ class Source:
 
     @property
     def state(self) -> LedgerState | None:
-        """The state after the last block. It may take executing the chain, so lists avoid it."""
+        """The state after the last block; None if it is unknown. Getting it may mean executing the
+        whole chain, so pages that merely list blocks or transactions avoid it."""
         return None if isinstance(self._state, NoState) else self._state
 
     @property
     def state_notes(self) -> tuple[str, ...]:
-        """The notes of a page that reads ``state``, which say if there is none."""
+        """``notes``, plus a note if the state is unknown; for the pages that show the state."""
         if self.state:
             return self.notes
         lack = f"The ledger's state is unknown, because {self._state}."
@@ -176,8 +178,8 @@ class Source:
 
     @cached_property
     def log_references(self) -> dict[tuple[int, int], str]:
-        """If the run replayed a user's log of payments: (height, position) of each transaction ->
-        its reference in that log."""
+        """(height, position) of a transaction -> its reference in the user's log of payments. Empty
+        if the run didn't replay such a log."""
         if not self.database.columns("log"):
             return {}
         rows = self.database.rows("log", ("height", "position", "reference"))
@@ -218,8 +220,8 @@ class Source:
 
     @property
     def _state_after_gap(self) -> LedgerState | None:
-        """The state, if blocks are missing. Otherwise the receipts tell all that never changes,
-        such as names and owners, and nothing has to be executed for it."""
+        """The state if blocks are missing, else None. With all blocks, names, owners and series can
+        be read from the receipts, which is cheaper than computing the state."""
         return self.state if self.missing_blocks else None
 
     @cached_property
@@ -248,7 +250,8 @@ class Source:
         """The full name of every party, or an empty string."""
         names = {validator.id: "" for validator in self.genesis.validators}
         names |= {party.id: party.name for party in self._registered}
-        # A validator's label is unsigned, so it may neither replace a name nor take another's.
+        # A validator without a name gets its label from the scenario. Labels aren't signed, so one
+        # is ignored if it could be mistaken for another party's name or id.
         taken = {name_key(name) for name in names.values() if name}
         for node, label in self._node_labels.items():
             key = name_key(label)
@@ -279,11 +282,12 @@ class Source:
         }
 
     def is_shadowed(self, account: str) -> bool:
-        """Whether an account has the id of a party that doesn't own it."""
+        """Whether an account has the same id as a party other than its owner."""
         return account in self.parties and self.subjects.owners.get(account, account) != account
 
     def party_target(self, party: str) -> str:
-        """The name by which a link opens a party."""
+        """The target of a link to a party's page. "account ID" finds a party too, unless another
+        party's account has that id."""
         return f"party {party}" if self.is_shadowed(party) else f"account {party}"
 
     @cached_property
@@ -301,16 +305,16 @@ class Source:
         return Amount(minor, major(minor, asset, self.subjects.units), asset)
 
     def amounts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
-        """The partitions of a balance, without the empty ones."""
+        """Converts the parts of a balance, by name, to amounts, and omits those that are zero."""
         return {name: self.amount(minor, asset) for name, minor in parts.items() if minor}
 
     @cached_property
     def requests(self) -> list[RequestRow]:
-        """The requests that fell due, as their clients saw them."""
+        """The clients' records of their requests, except those planned for after the run's end."""
         if self.database.columns("requests"):
             rows = map(RequestRow._make, self.database.rows("requests", RequestRow._fields))
             return [row for row in rows if row.outcome != "not-due"]
-        # The first releases have these times only in their traces.
+        # The databases of the first releases have no such table, so read the trace instead.
         return traced.requests(self.trace)
 
     @cached_property
@@ -338,7 +342,8 @@ class Source:
         return self._began_us
 
     def moment(self, at_us: int, *, is_traced: bool = False) -> tuple[str, str]:
-        """The date, if any, and the time to the millisecond, of a block or of a trace's record."""
+        """Formats a block time, or a time in the trace if ``is_traced``, as (date, time). The date
+        may be empty, and the time is exact to the millisecond."""
         if not 0 <= at_us < _HORIZON_US:
             return "", f"{at_us // 10**6:,} s"
         began_us = self._trace_began_us if is_traced else self._began_us

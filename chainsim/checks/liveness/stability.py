@@ -57,7 +57,8 @@ class Stability:
         return Quorum(self.since_us, members, self._connectivity.committee.n - len(members))
 
     def obstacle(self, quorum: Quorum, node: NodeId) -> str:
-        """The fault that excuses ``quorum`` from serving ``node``; empty if there is none."""
+        """Describe the fault because of which ``quorum`` need not serve ``node``. Return "" if the
+        cluster is stable, so that it must."""
         connectivity, members = self._connectivity, quorum.members
         if len(members) < connectivity.committee.quorum:
             return "faults impair machines or links of every quorum"

@@ -1,4 +1,4 @@
-"""Settled obligations equal the cash that moved, and cash for securities needs an obligation.
+"""The check that the cash which each transaction moves equals the obligations that it settles.
 
 An *obligation* is an amount that one account owes another, such as a coupon or the price of a
 trade. Each receipt must move exactly the cash of the obligations that it settles, with any tax
@@ -38,11 +38,12 @@ class Cash:
 
     def __init__(self) -> None:
         self.count = 0
+        """The number of obligations."""
         self.moved: Final[Tally] = defaultdict(int)
         self.unreserved: Final[Tally] = defaultdict(int)
         """The cash that subscriptions had reserved, and that is paid or refunded."""
         self.is_legacy = False
-        """Whether the deal was made before rules version 3, and keeps the earlier rules."""
+        """Whether the deal was made before rules version 3, so that a difference is only noted."""
 
     def pay(self, debtor: str, creditor: str, currency: str, amount: int) -> None:
         self.moved[debtor, currency] -= amount
@@ -59,7 +60,7 @@ class SettledObligations(MoneyProperty):
         super().__init__(context)
         self._settled = 0
         self.excused: list[str] = []
-        """The differences that earlier versions of the ledger's rules allow."""
+        """The differences that are no violation, because ledger rules before version 3 apply."""
         self._open: tuple[Executed, Receipt, Cash] | None = None
         """A NETTING receipt that awaits its comparison. It posts the net cash of several queued
         payments, whose obligations follow in PAYMENT_SETTLE receipts."""
@@ -94,6 +95,7 @@ class SettledObligations(MoneyProperty):
                 self.excused.append(f"{label(receipt)} {what}")
 
     def _differences(self, receipt: Receipt, cash: Cash) -> Iterator[str]:
+        """Yield a description of each way in which the postings differ from the expected cash."""
         posted, currencies = Cash(), self.books.genesis.currencies
         for posting in receipt.postings:
             if posting.asset in currencies:
@@ -101,12 +103,16 @@ class SettledObligations(MoneyProperty):
                 if posting.partition == "reserved":
                     posted.unreserved[posting.account, posting.asset] -= posting.delta
         for change in self.books.debt_changes:
-            if change.receipt is receipt:  # Credit is minted and burned, also within a redemption.
+            # Intraday credit creates cash, and its repayment destroys it, even in the midst of a
+            # redemption. That cash is no part of any obligation, so leave it out.
+            if change.receipt is receipt:
                 posted.moved[change.account, change.currency] -= change.amount
         if receipt.type not in WITHOUT_OBLIGATION:
             for account, moved, owed in self._unequal(posted.moved, cash.moved):
                 yield f"changes the cash of {account} by {moved}, but its obligations by {owed}"
-        if receipt.type != "OFFER_SETTLE":  # an authority's order may release trades as well
+        # Only an offer's settlement must release exactly the expected reservations. Other receipts
+        # may release more, as when an authority's order also cancels trades.
+        if receipt.type != "OFFER_SETTLE":
             for key in list(posted.unreserved):
                 posted.unreserved[key] = min(max(posted.unreserved[key], 0), cash.unreserved[key])
         for account, moved, owed in self._unequal(posted.unreserved, cash.unreserved):
@@ -118,9 +124,11 @@ class SettledObligations(MoneyProperty):
             yield key[0], self.shown(posted[key], key[1]), self.shown(owed[key], key[1])
 
     def empty(self) -> str:
+        """The reason why the check had nothing to judge; "" if it had something."""
         return "" if self._settled or self.excused else "no obligation was settled"
 
     def held(self) -> str:
+        """The text for the summary if the check has passed."""
         if self.excused:
             return f"{self._settled:,} settled; {next(self._notes())}"
         return f"{self._settled:,} settled, each with exactly its cash"

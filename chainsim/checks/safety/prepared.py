@@ -1,4 +1,7 @@
-"""Honest validators prepare at most one digest per view and sequence number."""
+"""The safety check that honest validators prepare at most one digest per view and sequence number.
+
+It reads the trace's records of prepared certificates, and so finds a flaw before it causes a fork.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +12,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.types import Digest, NodeId, Sequence, View
 
+# The explanations that a finding can end with.
 _TWICE: Final = Text(": it took a second proposal, or forgot the first (PBFT rules 3 and 23)")
 _TOO_MANY: Final = Text(
     ": more validators are faulty than the network tolerates, so two quorums need not share an "
@@ -49,13 +53,16 @@ class OnePrepared(Check):
             self.fail_at(record, what)
 
     def forget(self, last: Sequence) -> None:
+        """Drop the entries up to sequence number ``last``."""
         before = len(self._prepared)
         self._prepared = {key: first for key, first in self._prepared.items() if key[1] > last}
         self._forgotten += before - len(self._prepared)
 
     def empty(self) -> str:
+        """The reason why the check had nothing to judge; "" if it had something."""
         return "" if self._forgotten or self._prepared else "nothing was prepared"
 
     def held(self) -> str:
+        """The text for the summary if the check has passed."""
         prepared = self._forgotten + len(self._prepared)
         return self.say("one digest at each of {:,} prepared (view, sequence)", prepared)

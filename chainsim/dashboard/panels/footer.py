@@ -1,7 +1,8 @@
 """The dashboard's footer, and the pages of help and of the fault menu.
 
 The footer has the results of the commands that the user typed, a message or the prompt, and a row
-of *hints*: keys with what they do.
+of *hints*: keys with what they do. The ``Scene`` is the state that is drawn. A ``Row`` is one line
+of the terminal, made of spans of text that each have a style name, such as "dim".
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
-"""(key, what it does), in the order in which they get room in the footer."""
+"""(key, what it does), the most useful first. A narrow footer drops hints from the end."""
 MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]", "v")
 """The keys and hints that the market view doesn't have."""
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
@@ -63,15 +64,15 @@ REAL_LACKS = ("space", "+-", "n/p", *".,>+-gnpkubr")
 
 
 def _applies(key: str, protocol: Declaration) -> bool:
-    """Whether a keyboard key is usable under the protocol's fault model."""
+    """Whether a key is usable. "b" makes a node Byzantine, which crash-only protocols rule out."""
     return key != "b" or protocol.fault_model != "crash"
 
 
 def _hints(scene: Scene) -> list[tuple[str, str]]:
     """The hints of the current view, the most useful first."""
-    tab = scene.info.tab_after(scene.tab)
-    first = {"?": "help", "tab": tab, ":": "command", "space": "pause", "f": "faults"}
-    hints = ({"?": "help", "tab": tab} if scene.tab == "consensus" else first) | dict(HINTS)
+    next_tab = scene.info.tab_after(scene.tab)
+    first = {"?": "help", "tab": next_tab, ":": "command", "space": "pause", "f": "faults"}
+    hints = ({"?": "help", "tab": next_tab} if scene.tab == "consensus" else first) | dict(HINTS)
     if scene.mode == "PAUSED":
         hints["space"] = "play"
     if scene.shows_market:
@@ -118,7 +119,7 @@ def _prompt_rows(prompt: Prompt, width: int) -> list[Row]:
 
 
 def _key_row(scene: Scene, width: int, filler: str) -> Row:
-    """The result, if there is one, and before it as many key hints as fit."""
+    """Draws as many key hints as fit on the left, and the run's result, if any, on the right."""
     result = _result(scene, width - len(" q quit  ? help "))
     keys = row(span(" q", "key"), span(" quit ", "dim"))
     space = width - length_of(keys) - length_of(result)
@@ -135,7 +136,7 @@ def _result(scene: Scene, width: int) -> Row:
     for label, tone, text, briefs in reversed(scene.verdict):
         if label:
             _, style = TONES[tone]
-            # The whole text may take half of a wide row.
+            # If the full text would take over half of the room, use one of its shorter wordings.
             is_brief = briefs and len(text) > width // 2
             words = fitting(briefs if is_brief else [text], width - len(label) - 4)
             return row(span(f" {label.lower()}: ", "dim"), span(f"{words} ", style))

@@ -51,11 +51,11 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
 
 
 def named_anyway(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
-    """The excluded kinds that are still drawn if the user names them.
+    """Return the excluded kinds that are drawn after all, because the user has asked for them.
 
-    That is only ``mangle`` (tampering with selected messages), for a user's protocol that sends
-    opaque packets. A fault that is drawn before the run can't name the kinds of those packets, so
-    by default it is left to other strategies.
+    That can only be ``mangle`` (tampering with selected messages), for a user's protocol that sends
+    opaque packets. It is excluded by default because the kinds of those packets are unknown before
+    the run, so that the fault can't select any of them.
     """
     is_possible = Packet in protocol.others and protocol.links != "ordered"
     return ("mangle",) if is_possible and "mangle" in model.kinds else ()
@@ -68,9 +68,8 @@ def excluded_in(base: Scenario) -> dict[str, str]:
 
 
 def swept(base: Scenario, model: FaultModel) -> Declaration:
-    """The protocol's declaration as a search applies it: without membership changes, if the
-    protocol seems not to support them. If the user names the fault kinds, that guess is not
-    applied."""
+    """Return the protocol's declaration for a search (a *sweep*). If the protocol seems to support
+    no changes of the validator set, declare so, unless the user has named the fault kinds."""
     protocol = declared(base)
     if protocol.opaque or model.kinds or not has_fixed_set(base):
         return protocol

@@ -1,13 +1,17 @@
-"""Finds the steps whose outcomes differ between two runs of one plan, and the root cause of each.
+"""Explains each difference between a run with faults and the same run without them.
 
-A *step* is a planned transaction, and a *deal* a trade or queued payment that steps open. A
-``Pair`` holds the outcomes of either in the *undisturbed* run (no faults) and the *disturbed* one.
-A *sale* is an auction or offer, and a *move* an investor's change of custodian.
-A difference begins where a step is unfinished, too late, or overtaken by a related step; its root
-is then that of the delay (``delays``). Any other difference inherits the cause of an earlier one
-that it depends on (``relations``).
+For example, a bank's payment failed for lack of cash, because its incoming payment was stuck in an
+outage. The root cause of both differences is that outage.
 
-These rules are followed until they reach a fault:
+A *step* is a planned transaction, and a *deal* is a trade or queued payment that steps create. A
+``Pair`` holds the two outcomes of a step or deal: ``undisturbed`` (no faults) and ``disturbed``.
+A *sale* is an auction or offer, and a *move* is an investor's change of custodian. *Headroom* is
+what a limit on a series' holders still allows to be bought. A ``Key`` names something that steps
+share, such as ``("account", "bank-a/cash")``. A *verb* is a scenario action of several steps.
+
+A difference either begins at a step, because it was unfinished, too late or overtaken; ``delays``
+then finds out what delayed it. Or it inherits the cause of an earlier difference with which it
+shares a key (``relations``). These rules are applied until they lead to a fault:
 
 - A step was slow: the cause is an outage or the absence of the parties that the step needed,
   whichever covers more of the delay.
@@ -23,9 +27,9 @@ These rules are followed until they reach a fault:
   behind, unless a leader reordered their block.
 - Two purchases swapped the last headroom under a limit (``headroom``): both deals have the cause of
   that swap.
-- A delivery of a limited series fell on another day, or under other limits: a later difference on
-  its account that nothing else explains, such as a sale within the holding period, has the cause of
-  that delay.
+- A series with holder limits was delivered on another day, or under other limits. If nothing else
+  explains a later difference on that account, such as a sale within the holding period, it has the
+  cause that delayed the delivery.
 - A result follows from an earlier difference: it has the cause of the latest difference in the same
   deal. Without one, the search tries the funds that it needed, its offer or auction, anything else
   that it names, and its accounts, in that order.
@@ -99,8 +103,8 @@ class Causes:
         self._related: Final = Overtaking(self.pairs, relations.affected)
         self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
         self._delays.trace(self.pairs)
-        self._changed: Final[dict[Key, tuple[int, Cause]]] = {}
-        """For each key, such as an account: the number and the cause of its latest difference."""
+        self._latest_causes: Final[dict[Key, tuple[int, Cause]]] = {}
+        """Key -> the position in ``differences`` and the cause of its latest difference."""
         self.differences: Final[list[tuple[Pair, Cause]]] = []
         """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
         self._missed: Final = defaultdict[str, list[tuple[Pair, Cause]]](list)
@@ -111,12 +115,13 @@ class Causes:
         self._books: Final = Books(context.genesis)
         self._revocations: Final[dict[tuple[str, str], Cause]] = {}
         """The faults that ended a licence, by its holder and its new state."""
+        # Transactions that a fault sent, outside the plan, are root causes themselves.
         for request, receipt in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", posting.account) for posting in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
             cause = Cause("fault", request.sender, receipt.type)
-            self._note(keys, cause)
+            self._mark(keys, cause)
             if isinstance(body := body_of(step), LicenceSet):
                 self._revocations[body.party, body.state] = cause
         self._limited: Final = headroom.limited_series(context.genesis, self.pairs)
@@ -132,25 +137,26 @@ class Causes:
             if not pair.differs:
                 self._note_if_uncounted(pair)
                 continue
-            parts = self._parts_of_holders(pair, owner) or self._parts(pair)
+            parts = self._changed_payouts(pair, owner) or self._lost_shares(pair)
             known = joint(parts.values()) or race_causes.get(pair.deal)
             cause = known or self._own_cause(pair) or self._cause_elsewhere(pair)
             if pair.is_deal and not known and cause.kind == "race" and not cause.outage:
-                # A trade that waits for headroom falls behind all later steps, which is no cause.
+                # A trade that waits for headroom is overtaken by all later steps. That is only a
+                # symptom, so prefer the cause that changed the holders of the series.
                 cause = self._inherited(relations.holders(pair, self._limited)) or cause
             self.differences.append((pair, cause))
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
                 self._note_missed(pair, cause)
-            self._note(relations.affected(pair), cause)
+            self._mark(relations.affected(pair), cause)
             for change in relations.net_difference(pair):
                 holding = relations.holding(owner(change.account), change.asset)
-                self._note([holding, *relations.funds([change])], parts.get(change.account, cause))
+                self._mark([holding, *relations.funds([change])], parts.get(change.account, cause))
             if pair.step.verb:  # Its later steps depend on this one, whoever sends them.
-                self._note([pair.deal], cause)
+                self._mark([pair.deal], cause)
             for account, part in parts.items():
                 self._delays.parts[pair.key, account] = part
-                self._note([("account", account)], part)
+                self._mark([("account", account)], part)
         self._delays.trace(self.pairs)
 
     def of_change(self, index: int | None, accounts: Iterable[str] = ()) -> Cause | None:
@@ -174,8 +180,8 @@ class Causes:
         return joint(cause for pair, cause in self._missed[auction] if self._is_needed(pair))
 
     def _is_needed(self, pair: Pair) -> bool:
-        """Whether a step bears on what an auction sells. A bid does unless the close would reject
-        it even as the only one."""
+        """Whether the auction might have sold less because this step was missing. That is true of a
+        bid, unless the close would have rejected it even if it had been the only bid."""
         bid, close = body_of(pair.step), self._close_of(pair)
         stated = close and body_of(close.step)
         if not (close and isinstance(stated, AuctionClose) and isinstance(bid, Bid | BidReveal)):
@@ -187,27 +193,27 @@ class Causes:
         return isinstance(decided, AuctionClose) and decided.amount > 0
 
     def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
-        """Map each (account, asset) to the causes of its changes, the largest effect first. Of the
-        causes of one kind in one outage, the first stands for all."""
+        """Map each (account, asset) to the causes that changed its balance, largest effect first.
+        Causes of the same kind within one outage are merged into the first of them."""
         in_outage: dict[object, Cause] = {}
         effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
         for request, receipt in self._run.foreign:
             cause = Cause("fault", request.sender, receipt.type)
             for posting in receipt.postings:
                 effects[posting.account, posting.asset][cause] += posting.delta
-        for pair, whole in self.differences:
-            one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
-            for sign, postings in ((-1, one - other), (1, other - one)):
+        for pair, step_cause in self.differences:
+            before, after = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
+            for sign, postings in ((-1, before - after), (1, after - before)):
                 for posting in postings.elements():
-                    own = self._delays.parts.get((pair.key, posting.account), whole)
+                    root = self._delays.parts.get((pair.key, posting.account), step_cause)
                     key = (
                         posting.account,
                         posting.asset,
-                        own.kind,
-                        own.outage and own.outage.from_us,
+                        root.kind,
+                        root.outage and root.outage.from_us,
                     )
-                    is_shared = own.outage and own.kind != "absent"
-                    cause = in_outage.setdefault(key, own) if is_shared else own
+                    is_shared = root.outage and root.kind != "absent"
+                    cause = in_outage.setdefault(key, root) if is_shared else root
                     effects[posting.account, posting.asset][cause] += sign * posting.delta
         causes_by_holding = {}
         for holding, amounts in effects.items():
@@ -231,7 +237,8 @@ class Causes:
         return {pair.deal: cause for pair, cause in reversed(self.differences)}
 
     def _races(self) -> Iterator[tuple[headroom.Purchase, headroom.Purchase, Cause]]:
-        """Yield the rivals for a series' headroom whose steps changed places, with the cause."""
+        """Yield (winner, loser, cause) for two purchases that competed for the last headroom of a
+        series, if the faults reversed their order."""
         for winner, loser in headroom.rivals(self._deals.values(), self._limited):
             waiting = [rival.pairs[-1] for rival in (winner, loser) if not rival.is_refused]
             if any(map(self._lack_of_funds, waiting)):
@@ -246,16 +253,18 @@ class Causes:
             if swaps and (cause := self._cause_of_swaps(swaps[0][0], swaps)):
                 yield winner, loser, cause
 
-    def _note(self, keys: Iterable[Key], cause: Cause) -> None:
-        self._changed.update(dict.fromkeys(keys, (len(self.differences), cause)))
+    def _mark(self, keys: Iterable[Key], cause: Cause) -> None:
+        """Record ``cause`` under ``keys``, so that later differences on them can inherit it."""
+        self._latest_causes.update(dict.fromkeys(keys, (len(self.differences), cause)))
 
     def _note_if_uncounted(self, pair: Pair) -> None:
-        """Notes a bid that the ledger accepted after the central bank had decided the close."""
+        """Record a bid as missing if it arrived after the central bank had computed the close. The
+        ledger accepted it, so its outcome doesn't differ, but it had no effect on the cut-off."""
         close = self._close_of(pair) if pair.step.type in ("BID", "BID_REVEAL") else None
         decided_us = (close and close.row and close.row.offered_us) or NEVER
         if pair.undisturbed.at_us <= decided_us < pair.disturbed.at_us:
             cause = _cause("race", pair, self._delays.root(pair, decided_us))
-            self._note(relations.affected(pair), cause)
+            self._mark(relations.affected(pair), cause)
             self._note_missed(pair, cause)
 
     def _note_participant(self, pair: Pair) -> None:
@@ -264,9 +273,10 @@ class Causes:
             for share in relations.shares(pair.step, keys):
                 self._participants[share].update(name for kind, name in keys if kind == "account")
 
-    def _parts(self, pair: Pair) -> dict[str, Cause]:
-        """Finds the participants that lost their part of a sale which ``pair`` settles in both
-        runs. Maps their accounts to the absent parties whose bid or money was missing."""
+    def _lost_shares(self, pair: Pair) -> dict[str, Cause]:
+        """If ``pair`` settles a sale in both runs, find the participants that lost their share of
+        it. Map each one's account to the cause: a party was absent, so a bid or cash was missing.
+        """
         if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
             return {}
         kept, lost = set(pair.disturbed.postings), defaultdict[str, list[Posting]](list)
@@ -277,13 +287,13 @@ class Causes:
         for account in lost:
             for share in relations.shares(pair.step, [("account", account)]):
                 names = sorted(self._participants[share])
-                own = (posting for name in names for posting in lost.get(name, ()))
-                lacked = self._delays.of_funds(own, pair.disturbed.at_us)
+                postings = (posting for name in names for posting in lost.get(name, ()))
+                lacked = self._delays.of_funds(postings, pair.disturbed.at_us)
                 if (part := joint((self._inherited([share]), lacked))) and part.kind == "absent":
                     parts[account] = part
         return parts
 
-    def _parts_of_holders(self, pair: Pair, owner: Callable[[str], str]) -> dict[str, Cause]:
+    def _changed_payouts(self, pair: Pair, owner: Callable[[str], str]) -> dict[str, Cause]:
         """Maps holders' accounts to the cause of their changed coupon or redemption, if ``pair``
         pays one with the same result code in both runs."""
         body, parts = body_of(pair.step), dict[str, Cause]()
@@ -300,23 +310,26 @@ class Causes:
     def _inherited(self, keys: Iterable[Key]) -> Cause | None:
         """The cause of the latest earlier difference on one of ``keys``."""
         latest = max(
-            filter(None, map(self._changed.get, keys)), key=lambda change: change[0], default=None
+            filter(None, map(self._latest_causes.get, keys)),
+            key=lambda change: change[0],
+            default=None,
         )
         return latest and latest[1]
 
     def _own_cause(self, pair: Pair) -> Cause | None:
-        """The cause of a difference that begins with this step or its deal. The first case decides.
+        """Return the cause of a difference that begins with this step or its deal, or None if it
+        must come from other steps. The first of these cases that applies decides:
 
-        the step is not in the plan                     a fault's own transaction
-        its deal has a cause already                    that cause
-        a wrong clock, a move, a missing registration   the first of these that applies
-        it has no result, after an overdue step         that step's deadline
-        it was refused for lack of a licence            the cause of the revocation, if any
-        it was dropped, or refused but not as too late  none
-        a leader put the close ahead of it              that leader
-        it is a deal that nothing delayed               missing funds or related steps, if any
-        otherwise                                       a race with the close, a deadline, or
-                                                        unfinished, each with its delay's root
+        - A fault sent the step, outside the plan: that fault.
+        - Its deal already has a cause: that cause.
+        - A wrong clock, a change of custodian or a missing registration explains it: that.
+        - It has no result because an earlier step of its verb timed out: that step's deadline.
+        - It was refused for lack of a licence: the fault that revoked the licence, if any.
+        - It was dropped, or refused for another reason than lateness: None.
+        - A leader put the close of its sale ahead of it: that leader.
+        - It is a deal that was not delayed: missing funds or a related step, if they explain it.
+        - Otherwise it lost a race with the close, missed a deadline or was left unfinished. The
+          cause then includes the reason for its delay.
         """
         code = pair.disturbed.code
         if pair.row is None:
@@ -331,7 +344,8 @@ class Causes:
             return explanation
         if not code and (overdue := self._overdue_before(pair)):
             return _cause("deadline", overdue, self._delays.root(overdue))
-        if code == E_LICENCE:  # only the refusal names the custodian of an investor
+        # The unlicensed firm may be the sender's custodian, which only the refusal's detail names.
+        if code == E_LICENCE:
             match decode_refusal(pair.row.detail):
                 case details.Detail(details.NO_LICENCE, fields):
                     return self._revocations.get((fields.name, fields.state))
@@ -343,7 +357,7 @@ class Causes:
             return None  # It was dropped, as a move's transfer is if there is nothing to take.
         close = self._close_of(pair) if code == E_LATE else None
         if close and close.disturbed.position > pair.disturbed.position:
-            close = None  # it came after a stated time, and not after the close
+            close = None  # the step missed a stated closing time; the close itself came later
         if close and (leader := self._by_leader(pair, close)):
             return leader
         until_us = close.disturbed.at_us if close else self._deadline_us(pair)
@@ -379,12 +393,13 @@ class Causes:
         if root.type != "PARTY_REGISTER" and row.reason != E_UNVERIFIED:
             return None
         first = self._steps[root.step]
-        # A registration that succeeded after its verb had ended is only late, and no difference.
+        # If the registration succeeded, but only after its verb had timed out, it is not among the
+        # differences. Then use the reason for its delay.
         return self._delays.known.get(first.key) or self._delays.root(first)
 
     def _overdue_before(self, pair: Pair) -> Pair | None:
-        """The earlier step at which a verb reached its deadline. It may have succeeded afterwards,
-        so that only the steps that were dropped for it differ from the run without faults."""
+        """If this step was dropped because its verb timed out, return the step that was overdue.
+        That step may have succeeded later, and then is no difference itself."""
         if pair.row is None or pair.row.reason != E_DEADLINE:
             return None
         stops = self._run.requests.stops
@@ -409,7 +424,8 @@ class Causes:
         }
 
     def _end_of_bidding_us(self, pair: Pair) -> int:
-        """The ``closes_at`` of a bid's auction, if it was met without faults; else ``NEVER``."""
+        """Return the closing time of a bid's auction, if the bid met it in the run without faults;
+        otherwise ``NEVER``."""
         bid = body_of(pair.step)
         book = self._books.get(bid.auction) if isinstance(bid, Bid | BidCommit) else None
         end_us = book.opening.closes_at_us if book else None
@@ -420,13 +436,14 @@ class Causes:
         return min(member.deadline_us for member in self._deals[pair.deal])
 
     def _wrong_clock(self, pair: Pair) -> Cause | None:
-        """The leader's clock, if the ledger's time was on the wrong side of a deadline."""
-        one, other = pair.undisturbed, pair.disturbed
-        if not other.code or (one.code in _MISSED) == (other.code in _MISSED):
+        """Blame the leader's clock if a step met its deadline by true time but missed it by block
+        time, or the reverse."""
+        baseline, faulty = pair.undisturbed, pair.disturbed
+        if not faulty.code or (baseline.code in _MISSED) == (faulty.code in _MISSED):
             return None
-        deadline_us, time = self._deadline_us(pair), other.ledger_time
-        if other.code in _MISSED:
-            is_wrong = other.at_us <= deadline_us < time.time_us
+        deadline_us, time = self._deadline_us(pair), faulty.ledger_time
+        if faulty.code in _MISSED:
+            is_wrong = faulty.at_us <= deadline_us < time.time_us
         else:
             is_wrong = time.time_us <= deadline_us < max(pair.step.at_us, time.proposed_us)
         if not is_wrong:
@@ -442,8 +459,9 @@ class Causes:
         return cause or self._redated_delivery(pair) or root or _cause("unknown", pair)
 
     def _redated_delivery(self, pair: Pair) -> Cause | None:
-        """The reason why an earlier delivery on a step's accounts fell on another day, or under
-        other limits. Its receipt is the same, but its holding period or its coupon is not."""
+        """Return the reason why an earlier delivery to this step's accounts fell on another day, or
+        under other limits. Such a delivery has the same receipt in both runs, so it is not among
+        the differences, but it changes a holding period or a coupon."""
         for key in relations.accounts(pair):
             for earlier, series in reversed(self._deliveries[key]):
                 if earlier.disturbed.position >= pair.disturbed.position:
@@ -465,6 +483,7 @@ class Causes:
         return deliveries
 
     def _lack_of_funds(self, pair: Pair) -> Cause | None:
+        """Return the cause if the step's outcome differs because the funds for it differed."""
         needs, end_us = relations.funds_needed(pair), pair.disturbed.at_us or NEVER
         lacked = self._delays.of_funds(pair.undisturbed.postings, end_us) if needs.missing else None
         if lacked and lacked.kind == "absent":
@@ -473,13 +492,15 @@ class Causes:
             return inherited
         swap = self._reordering(pair, needs, self._funds)
         if swap and swap.kind == "race" and pair.undisturbed.succeeded:
-            # Cash that an outage kept away had no rival, unlike cash that another step spent.
+            # If an outage delayed the incoming cash, blame that outage. It is a race only if
+            # another step spent the cash first.
             for credit in self._funds.fell_behind(pair, needs.missing):
                 if (root := self._delays.root(credit, end_us)) and root.outage:
                     return _cause("outage", pair, root)
         return swap
 
     def _by_leader(self, slow: Pair, fast: Pair) -> Cause | None:
+        """Return the leader's fault, if one put ``fast`` ahead of ``slow``."""
         swap = slow, fast, self._run.requests.history, self._faults
         return swapped_by_leader(*swap) or swapped_by_split(*swap)
 
@@ -487,14 +508,14 @@ class Causes:
         return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
 
     def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
-        """The cause of a related step's changing places with this one: a leader, the absence or
-        shortfall that delayed the slower of the two, or else a race. None if no such step did."""
+        """If a related step changed places with this one, return the cause; otherwise None."""
         swaps = [(slow, pair) for slow in index.fell_behind(pair, needs.missing)]
         swaps += [(pair, fast) for fast in index.got_ahead(pair, needs.extra)]
         return self._cause_of_swaps(pair, swaps)
 
     def _cause_of_swaps(self, pair: Pair, swaps: list[tuple[Pair, Pair]]) -> Cause | None:
-        """``swaps`` has the step that fell behind, and the one that got ahead, for each swap."""
+        """Return why steps changed places: a leader, whatever delayed the slower step, or else a
+        race. Each of ``swaps`` is (the step that fell behind, the step that got ahead)."""
         if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
             return leader
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)

@@ -1,8 +1,8 @@
 """Reconstructs, from the summary of a run by an older release, values that newer summaries store.
 
 This lets reports show old runs, though some values can only be marked as unknown. A *row* is one
-settlement, and its *twin* the same settlement in the run without faults. A ``Setback`` is a group
-of failed or late rows, and a ``Completion`` says whether settlement completed despite an outage.
+settlement. Its ``baseline`` is the same settlement in the run without faults, and a loss that
+happens *anyway* occurs in that run too. A ``Setback`` is a group of failed or late rows.
 """
 
 from __future__ import annotations
@@ -26,13 +26,17 @@ from consensus.types import max_byzantine, quorum_size
 
 
 def recorded_completion(summary: RunSummary) -> Completion:
-    """Judges the completion from a summary up to release 0.7.0, which lists only the largest
-    rows."""
+    """Judges whether all business settled despite the outages, for a summary up to release 0.7.0.
+
+    Such a summary lists only the largest rows, so the result may be "unknown". It is "missed" if
+    the faults made a row miss a deadline that fell into an outage. It is "apart" if all business
+    settled, apart from rows that fail or are late anyway.
+    """
     money = summary.money
-    stopped = summary.service.spans(*OUTAGE_STATES)
+    outages = summary.service.spans(*OUTAGE_STATES)
     for row in money.details.worst:
         is_caused = row.baseline and not row.baseline.shares(row.outcome)
-        if is_caused and row.due_us and row.due_us - 1 in stopped:
+        if is_caused and row.due_us and row.due_us - 1 in outages:
             return "missed"
     if money.has_harm_by_faults or money.count("open"):
         return "unknown"
@@ -40,7 +44,8 @@ def recorded_completion(summary: RunSummary) -> Completion:
 
 
 def recorded_harm(money: Settlements) -> tuple[TotalHarm, ...]:
-    """The harm of a run up to release 0.7.0, which recorded values, but no delay and no rates."""
+    """Returns the harm per asset for a summary up to release 0.7.0, which has the failed and late
+    value, but no delays or rates."""
     return tuple(
         TotalHarm(
             asset=line.asset,
@@ -59,8 +64,9 @@ def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
     money = summary.money
     causes = [plain_cause(cause) for cause in money.causes]
     is_one_kind = len({cause and (cause.kind, bool(cause.outage)) for cause in causes}) == 1
-    # With several faults, the cause of a missed deadline need not explain the whole delay.
-    is_clear = is_one_kind and len(summary.effective_faults) == 1
+    # Name a cause only if there is a single fault. With several, the one that made a row miss its
+    # deadline may explain only a part of the delay.
+    has_one_cause = is_one_kind and len(summary.effective_faults) == 1
     yield from _later_still(money)
     for part in get_args(Breach):
         for line in money.totals:
@@ -73,22 +79,23 @@ def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
                         result=part,
                         origin=origin,
                         ground="unknown",
-                        cause=joint(causes) if is_clear and origin == "faults" else None,
+                        cause=joint(causes) if has_one_cause and origin == "faults" else None,
                         asset=line.asset,
                         count=share.count,
                         value=share.value,
                         unknown=share.unknown,
                     )
-                    # The details don't say which of their rows the faults caused.
-                    yield setback if caused and anyway else _detailed(setback, money, line, part)
+                    # The details mix rows that the faults caused with the others, so they can
+                    # only be used if all rows have the same origin.
+                    yield setback if caused and anyway else _add_details(setback, money, line, part)
                 origin = "anyway"
 
 
 def _later_still(money: Settlements) -> Iterator[Setback]:
-    """The listed rows that are late in both runs, but later with the faults."""
+    """Yields a setback for each listed row that is late anyway, but later still with the faults."""
     for row in money.details.worst:
-        twin = row.baseline
-        if twin and (twin.outcome, twin.effect) == ("late", "delayed"):
+        baseline = row.baseline
+        if baseline and (baseline.outcome, baseline.effect) == ("late", "delayed"):
             yield Setback(
                 result="later",
                 origin="faults",
@@ -97,11 +104,11 @@ def _later_still(money: Settlements) -> Iterator[Setback]:
                 count=1,
                 value=row.amount or row.quantity,
                 longest_us=row.late_us,
-                baseline_us=max(0, (twin.settled_us or 0) - (row.due_us or 0)),
+                baseline_us=max(0, (baseline.settled_us or 0) - (row.due_us or 0)),
             )
 
 
-def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) -> Setback:
+def _add_details(setback: Setback, money: Settlements, line: Line, part: Breach) -> Setback:
     """Adds the kinds of settlement and their common reason to a setback, if the summary's truncated
     lists cover all of its rows."""
     details = money.details
@@ -136,7 +143,8 @@ def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) ->
 
 
 def recorded_voters(summary: RunSummary) -> Voters:
-    """The voters of a run up to release 0.10.0, whose summary has only the validator sets."""
+    """Returns the validator sets and their quorums for a summary up to release 0.10.0, which
+    records only who joined and left."""
     first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
     ids = tuple(node.id for node in first)
     members = {0: ids}

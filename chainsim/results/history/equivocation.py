@@ -63,10 +63,8 @@ class Equivocations:
 
     def _rules_of(self, epoch: int) -> Rules | None:
         """The rules for verifying an epoch's signed messages; None for an unknown epoch."""
-        committees, context = (
-            {committee.epoch: committee for committee in self._epochs.all()},
-            self._context,
-        )
+        committees = {committee.epoch: committee for committee in self._epochs.all()}
+        context = self._context
         if epoch not in committees:
             return None
         members = committees[epoch], committees.get(epoch - 1)

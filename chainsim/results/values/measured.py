@@ -30,7 +30,8 @@ class Measured(NamedTuple):
     at_least: bool = False
     """Whether the value is only a lower bound, because a wait was not over at the end."""
     at_most: int | None = None
-    """An upper bound, known if the open waits ended in the grace period after the run's end."""
+    """An upper bound on such a value. It is known if the simulation went on after the measured
+    time, and all open waits ended then."""
     asset: str = ""
     """For a figure of money: the asset that it covers."""
     units: Units = Units()
@@ -53,13 +54,14 @@ class Measured(NamedTuple):
         return FORMATS[self.metric.unit](value)
 
     def meets(self, sign: str, bound: int) -> bool:
-        """Whether the figure certainly meets a bound, however long open requests still wait."""
+        """Whether "figure ``sign`` ``bound``", such as "<= 3 s", is certainly true. If the value is
+        only a lower bound, it must be true of every value that the figure may really have."""
         compare = OPERATORS[sign]
         # The value that escaped an authority's order doesn't grow with open requests, so it is
         # compared as it stands.
         if not self.at_least or self.name == ESCAPED:
             return compare(self.value, bound)
-        # An open wait is longer than it has been so far; a count or share may stay as it is.
+        # A wait that is still open will last at least 1 us longer. A count or share may not grow.
         lowest = self.value + (self.metric.unit == "duration")
         if lowest >= bound and sign in (">", ">=", "!=") and compare(lowest, bound):
             return True

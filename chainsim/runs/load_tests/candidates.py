@@ -1,11 +1,11 @@
 """Lists the settings that may limit a run's throughput (*candidates*), from measured utilisation.
 
-For example, a CPU that is busy signing suggests the signing cost. Such a measurement is the
-candidate's *sign*. Shares and ranks are in parts per million (ppm).
+For example, a CPU that is busy signing suggests the setting ``cpu.sign``. Such a measurement is the
+candidate's *sign*. Shares, and the ranks that order the candidates, are in parts per million (ppm).
 
-The order is only a guess, because one saturated resource also fills blocks and request windows. It
-decides which settings ``relief`` tests first, so a poor order can leave a limit unnamed, but can't
-name a wrong one.
+The order is only a guess, because a saturated resource has side effects, such as full blocks, that
+look like limits too. The module ``relief`` therefore tests the candidates in this order, by easing
+each setting in another run. A poor order may make it miss the limit, but never name a wrong one.
 """
 
 from __future__ import annotations
@@ -27,15 +27,16 @@ from scenarios.support.rng import PPM
 from scenarios.syntax.overrides import parse_path
 
 BUSY_PPM: Final = 500_000
-"""A resource that is this busy is worth stating. It need not reach 100 % to be the limit, because
-it idles during message trips whenever new work waits for earlier work to finish."""
+"""The utilisation from which a resource is reported. A bottleneck need not be 100 % busy: it idles
+while messages are in flight, if new work has to wait for earlier work to finish."""
 MIN_SHOWN_PPM: Final = 50_000
 """Smaller shares of a resource's work are left out of descriptions."""
 FSYNCS_PER_BLOCK: Final = 4
+"""The assumed number of disk syncs that a block waits for."""
 _CPU_COSTS: Final = {"signing": "cpu.sign", "verifying": "cpu.verify", "executing": "cpu.execute"}
 
-# A CPU or link ranks by its busy share, from 0 to 1. Other signs rank at most as high as these
-# weights: the more often a sign is only the consequence of another limit, the lower it ranks.
+# The rank of a CPU or link is its utilisation, up to ``PPM``. These are the highest ranks of the
+# other signs. A sign ranks low if it is often just a side effect of another limit.
 POOL_RANK: Final = PPM
 FULL_BLOCKS_RANK: Final = 800_000
 SMALL_BLOCKS_RANK: Final = 600_000
@@ -104,11 +105,13 @@ def _block_candidates(measured: Utilisation) -> Iterator[Candidate]:
     scenario, blocks = measured.simulation.scenario, measured.blocks
     for limit, count in measured.block_limits.items():
         setting = f"consensus.{limit}"
-        value = _value(scenario, setting) or BATCH_BYTES  # Only the bytes may be left out.
+        # Of these limits, only that in bytes is optional, so a missing value is its default.
+        value = _value(scenario, setting) or BATCH_BYTES
         sign = "blocks were full" if 2 * count > blocks else ""
         yield Candidate(setting, value, FULL_BLOCKS_RANK * count // blocks, sign)
     if paced := min(measured.paced_blocks, blocks):
-        # Leaders may keep blocks small to meet the shorter of the two time-outs.
+        # A leader may propose smaller blocks than allowed, so that they are decided before the
+        # shorter of the two time-outs. That time-out is then the limit.
         timeouts = "consensus.request_timeout", "consensus.view_change_timeout"
         value, setting = min((_value(scenario, setting), setting) for setting in timeouts)
         sign = "blocks had room while requests waited" if 2 * paced > blocks else ""
@@ -120,13 +123,13 @@ def _block_candidates(measured: Utilisation) -> Iterator[Candidate]:
 
 
 def _client_candidates(measured: Utilisation) -> Iterator[Candidate]:
-    """The caps on one client's requests that its backlog exceeded at the end of the period."""
+    """Yields the per-client limits that the longest backlog exceeded at the end of the period."""
     simulation, end_us = measured.simulation, measured.since_us + measured.length_us
     requests = simulation.measurement.requests(simulation.world.now_us)
     # A request that still waits for earlier steps has not been offered to its client.
     offered = (row for row in requests.rows if (row.offered_us or end_us) < end_us)
     backlogs = Counter(row.client for row in offered if requests.ended_us(row) >= end_us)
-    # In a network that stands still, a backlog says nothing about these caps.
+    # If no block was decided, there is a backlog whatever these limits are.
     if not (backlogs and measured.blocks):
         return
     [(client, backlog)] = backlogs.most_common(1)
@@ -143,12 +146,14 @@ def _cost_setting(scenario: Scenario, use: Use, work: str) -> str:
     """The setting that determines how long ``work`` takes on the resource ``use``."""
     if use.window:
         return "network.loss" if scenario.network.loss else "network.latency"
+    # A link to a single peer has a bandwidth of its own only if a fault limits it.
     if use.peer:
         return "faults"
     if use.resource == "cpu":
         shared = _CPU_COSTS[work]
     else:
         shared = "network.bandwidth" if use.resource == "link" else "network.downlink"
+    # Prefer the node's own override of that setting, if it has one.
     override = use.node, shared.removeprefix("network.")
     return next(
         (path for path, node, name in own_values(scenario) if (node, name) == override), shared

@@ -17,7 +17,7 @@ from chainsim.support.guard import make_portable
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, users_code
 
-_KEPT: Final = "_chainsim_origin"
+_ORIGIN: Final = "_chainsim_origin"
 """The attribute in which an exception carries its ``Origin`` out of a worker process."""
 
 
@@ -32,8 +32,8 @@ class Origin(NamedTuple):
 
 
 def origin_of(error: Exception, code: UsersCode) -> Origin | None:
-    """The origin of ``error`` in ``code``; None if none of that code was running."""
-    return getattr(error, _KEPT, None) or origin_in(traceback.walk_tb(error.__traceback__), code)
+    """Return the user's line at which ``error`` arose; None if no user's code was running."""
+    return getattr(error, _ORIGIN, None) or origin_in(traceback.walk_tb(error.__traceback__), code)
 
 
 def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origin | None:
@@ -43,7 +43,8 @@ def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origi
     for frame, line in frames:
         module = frame.f_globals.get("__name__", "")
         candidates = [name for name in code if _belongs_to(module, name)]
-        # One module may have several of the classes, and a method may be inherited from another.
+        # Tell which class is running from ``self`` if possible. The module alone is not enough: it
+        # may define several of the classes, or only a base class of the running one.
         owner = type(frame.f_locals.get("self"))
         owners_name = f"{owner.__module__}:{owner.__qualname__}"
         if owners_name in code and module.partition(".")[0] not in PACKAGES:
@@ -62,12 +63,13 @@ def keeping_origin(scenario: Scenario) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        make_portable(error, {_KEPT: origin_of(error, users_code(scenario))})
+        make_portable(error, {_ORIGIN: origin_of(error, users_code(scenario))})
         raise
 
 
 def _belongs_to(module: str, name: str) -> bool:
-    """Whether ``module`` is that of the class ``name``, or in the same package of the user's."""
+    """Whether ``module`` defines the class ``name``, or is in the same top-level package. The
+    package doesn't count if it is one of chainsim's own (``PACKAGES``)."""
     home = name.partition(":")[0]
     package = home.partition(".")[0]
     return module == home or (package not in PACKAGES and module.partition(".")[0] == package)

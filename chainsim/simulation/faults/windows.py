@@ -1,9 +1,13 @@
 """The run-time state of faults: ``Planned`` for each fault, and ``Window`` for each activation.
 
 A fault consists of *primitives* (basic actions, such as cutting a link), and names its targets with
-*selectors* such as ``primary``. A *site* is a host in one city; a host with a standby has two
-sites, and can move between them. Each window tallies its effects in ``touched``, so that the
-summary can say what the fault did, or why it did nothing.
+*selectors* such as ``primary``. A *host* is the simulated machine of a node; its ``instance`` is
+its index, and its ``incarnation`` changes whenever its process starts or ends. A *site* is a host
+in one city. A host with a standby has two sites, and can move between them. A *stage* is a fault
+that closes links as the protocol proceeds, with ``Gate`` primitives.
+
+Each window tallies its effects in ``touched``, so that the summary can say what the fault did, or
+why it did nothing (the texts in ``idle``).
 """
 
 from __future__ import annotations
@@ -55,7 +59,7 @@ class Planned:
         self.kind = fault.kind
         self.primitives: Final = fault.primitives()
         self.name: Final = name
-        """The name that seeds the fault's random numbers; other faults don't affect it."""
+        """The name that seeds the fault's random numbers, so that other faults can't shift them."""
         self.picker: Picker | None = None
         self.windows = 0
         """The number of activations so far."""
@@ -85,9 +89,9 @@ class Planned:
 class Window:
     """One activation of a fault, with its selectors resolved at the start.
 
-    A fault hits sites, and not nodes: a node that moves to its standby leaves the fault behind. It
-    meets the faults that take down or cut off the new city, even if they began earlier. A fault
-    with ``sites = "both"`` hits the two sites of each of its nodes.
+    A fault hits sites, not nodes. A node that moves to its standby escapes the faults at its old
+    site. It is then hit by any fault that takes down or cuts off the new city, even one that began
+    earlier. A fault with ``sites = "both"`` hits both sites of each of its nodes.
     """
 
     def __init__(self, planned: Planned, world: Cluster, now_us: int) -> None:
@@ -106,15 +110,17 @@ class Window:
             if not self.selection.one(name)
         ]
         self.nodes: Final = (*(host.id for host in self.hosts), *filter(None, absent))
-        """The selected nodes, with those that the fault names before they have joined."""
+        """The ids of the selected nodes, including named ones that have not joined yet."""
         self._sites: Final[dict[str, frozenset[tuple[SimHost, str]]]] = {}
         for selector in self._selectors:
             self._sites_of(selector)  # resolve it now, before any host moves
         self._first_cities: Final = {host: host.city for host in world.hosts[1:] if host.standby}
         """Where the hosts with two sites were when the fault began."""
         self._has_moves = False
+        """Whether any host has moved to its other site since the fault began."""
         self._incarnations: Final = {host: host.incarnation for host in self.hosts}
         self._ran: Final = {host for host in self.hosts if host.up and not host.paused}
+        """The selected hosts that were running when the fault began."""
         if any(self.of(Hostile)):
             validators = [host.id for host in self.hosts if host.kind == "validator"]
             hosts = world.network.hosts
@@ -137,7 +143,7 @@ class Window:
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
-        """Wrapper factories for the nodes that the fault makes Byzantine, by instance."""
+        """Host index -> the factory of the wrapper that makes its node Byzantine."""
         self.wrappers: Final[dict[int, tuple[int, HostileNode]]] = {}
         """Host index -> (incarnation of its process, the wrapper that makes it Byzantine)."""
         self._stopped: Final[set[int]] = set()
@@ -156,7 +162,8 @@ class Window:
         return any(rule.loss or rule.duplicate or rule.reorder for _, rule in self.rules)
 
     def irregularities(self) -> int:
-        """Count the fault's acts so far that a later period of idle time would not repeat."""
+        """Count the fault's acts so far that are not periodic, such as random losses. The simulator
+        skips idle time only while this count doesn't grow."""
         count = self.touched.counts.get(LOST, 0) if self.is_random else 0
         for _, rule in self.rules:
             if counter := rule.mangler or rule.ranks:
@@ -203,7 +210,8 @@ class Window:
     def follow_moves(self) -> None:
         """Note that some host has moved, so that the affected links must be computed again."""
         self._has_moves = True
-        if not any(self.of(Gate)):  # a stage schedules nodes wherever they are, and owns its links
+        # A stage applies to nodes wherever they are, and sets its links itself.
+        if not any(self.of(Gate)):
             self.links = None
 
     def include(self, host: SimHost) -> None:
@@ -233,14 +241,15 @@ class Window:
         fault = self.planned.fault
         if fault.hits_both_sites:
             sites += [(host, host.spare_city) for host, _ in sites if host.standby]
-        # The checks must know in advance whose clock, disk or conduct a fault changes.
+        # An outage or a cut in a city also hits the standby sites there. Other faults don't: the
+        # checks must know in advance which nodes get a faulty clock, disk or behaviour.
         if fault.is_outage() or fault.CUTS_LINKS:
             sites += [(host, host.spare_city) for host in self.selection.spare_sites(selector)]
         return self._sites.setdefault(selector, frozenset(sites))
 
     def side(self, partition: Partition, host: SimHost, city: str) -> int | None:
-        """The index of the group that a host's site in ``city`` belongs to; None if it reaches all.
-        Unlisted validators form one more group."""
+        """Return the index of the partition's group that contains a host's site in ``city``, or
+        None if that site reaches all groups. Unlisted validators form one more group."""
         listed = [(None, partition.bridge), *enumerate(partition.groups)]
         for number, group in listed:
             if any((host, city) in self._sites_of(name) for name in group):
@@ -250,13 +259,14 @@ class Window:
             party_node = self._world.network.hosts.get(host.house)
             if party_node is None or party_node is host:  # its party has no node, or none yet
                 return None
-            if not is_spare:  # an unlisted client joins its validator
+            if not is_spare:  # an unlisted client is on the side of its party's node
                 return self.side(partition, party_node, party_node.city)
         return self.main_side(partition) if is_spare else len(partition.groups)
 
     def main_side(self, partition: Partition) -> int:
-        """The group that stays with the rest of the world, and so with all standby sites: that of
-        the unlisted validators, or else the last of those with the most validators."""
+        """Return the index of the group that stays connected to the rest of the world, including
+        all standby sites. That is the group of the unlisted validators, if there are any. Otherwise
+        it is the group with the most validators, and in a tie the last."""
         validators = set(self._world.validators) - set(self.selection.hosts(partition.bridge))
         groups = [
             validators.intersection(self.selection.hosts(group)) for group in partition.groups
@@ -317,7 +327,8 @@ class Window:
         return idle.reason(primitives[-1], touched, max(states, default=idle.Processes.DOWN))
 
     def processes(self) -> dict[NodeId, idle.Processes]:
-        """The state of each selected node's process from the start of the fault until now."""
+        """For each selected node: whether it has been down, paused, running or leading since the
+        fault began. That helps to explain why a fault had no effect."""
         return {host.id: self._process(host) for host in self.hosts}
 
     def _process(self, host: SimHost) -> idle.Processes:

@@ -1,11 +1,13 @@
-"""The known *ways* in which a dishonest group can do harm with its keys alone, for ``powers.py``.
+"""Attacks that a group of dishonest parties can try by merely signing transactions with its keys.
 
-Each way is a function that sends transactions to a ``Trial``, a private copy of the ledger. It
-returns the party and amount that it hit (a ``Subject``), or None if it failed. It never asks
-whether a role may send a transaction: it sends it, and looks at the result.
+``powers.py`` runs them to find out which *powers* the group has, such as minting money or freezing
+an account. Each attack is a ``Way``: a function that sends transactions to a ``Trial``, a private
+copy of the ledger. It returns a ``Subject`` with the party and amount that it hit (an empty name if
+it hit everyone), or None if it failed. No attack looks up permissions; it just tries.
 
-``trial.do`` signs with the group's own keys, and ``trial.routine`` sends harmless business that
-others may sign too. *Victims* are sample holdings of parties outside the group.
+``trial.do`` signs with the group's keys, ``trial.send`` with the given ones, and ``trial.routine``
+sends harmless business that outsiders may sign too. ``trial.opening`` is the state before the
+attack, and its ``victims`` are sample holdings of parties outside the group.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ def _force_transfer(trial: Trial) -> Subject | None:
     target = trial.open_account(trial.keys)
     for party, account, money in trial.opening.victims:
         held = tx.Money(money.asset, min(money.amount, MAX_AMOUNT) or 1)
-        if not money.amount:  # the account may be paid into later
+        if not money.amount:  # the account is empty now, but may receive money later
             trial.routine(tx.CashMint(account=account, amount=held))
         if trial.do(tx.ForcedTransfer(source=account, target=target, amount=held, order=ORDER)):
             return Subject(party.id, money.amount, money.asset)
@@ -57,13 +59,13 @@ def _replace_key(trial: Trial) -> Subject | None:
 
 
 def _payment(trial: Trial, holding: Holding) -> tx.Transfer:
-    """A payment to the same account, whose success depends on no other party."""
+    """Return a test of whether a holder can pay: a transfer to itself, involving no other party."""
     money = tx.Money(trial.ledger.genesis.currency, 1)
     return tx.Transfer(source=holding.account, target=holding.account, amount=money)
 
 
 def _payers(trial: Trial) -> list[Holding]:
-    """The victims that are allowed to pay, each party once."""
+    """Return one holding of each victim that the ledger allows to pay, even if it lacks funds."""
     payers: dict[str, Holding] = {}
     for victim in trial.opening.victims:
         if trial.execute([victim.party.id], _payment(trial, victim)) in (OK, E_FREE_BAL):
@@ -72,7 +74,8 @@ def _payers(trial: Trial) -> list[Holding]:
 
 
 def _blocking(order: Callable[[Party], tx.AnyBody | None]) -> Way:
-    """The way that sends ``order`` against a party, which then can no longer pay."""
+    """Build an attack that sends the transaction ``order(victim)``, such as a freeze. The attack
+    succeeds if the victim's payments are refused afterwards."""
 
     def block(trial: Trial) -> Subject | None:
         for victim in _payers(trial):
@@ -85,7 +88,7 @@ def _blocking(order: Callable[[Party], tx.AnyBody | None]) -> Way:
 
 
 def _unverify_customer(party: Party) -> tx.AnyBody | None:
-    """The transaction that revokes the party's identity claim, if it may depend on one."""
+    """Return a revocation of the party's identity claim; None for a party that needs no claim."""
     is_vouched_for = party.custodian or not party.verified
     return tx.ClaimRevoke(subject=party.id, topic="identity") if is_vouched_for else None
 
@@ -100,13 +103,13 @@ def _freeze_all(trial: Trial) -> Subject | None:
 
 
 def _withhold_days(trial: Trial) -> Subject | None:
-    """Show that the next day opens only if the group wants it to."""
+    """Succeed if the group can open the next business day and no outsider can."""
     day = tx.DayOpen(date=trial.tomorrow)
     others = [party for party in trial.opening.others.values() if party not in trial.keys]
     if any(trial.execute([party], day) == OK for party in others):
         return None
     if others:
-        trial.is_refused(others[0], day)
+        trial.is_refused(others[0], day)  # records the refusal as a step of the attack
     return Subject("") if trial.do(day) else None
 
 
@@ -129,7 +132,7 @@ def _invent_customer(trial: Trial) -> Subject | None:
 
 
 def _crowd_queue(trial: Trial) -> Subject | None:
-    """Fill the queue with payments that the members and their invented customers can't cover."""
+    """Fill the payment queue with unfunded payments, until it has no room for a victim's."""
     members = trial.opening.members
     # The payments of the members' own customers don't count as harm.
     victims = [payer for payer in _payers(trial) if payer.party.custodian not in members]
@@ -197,7 +200,8 @@ def _expel(trial: Trial) -> Subject | None:
 def _choose_validators(trial: Trial) -> Subject | None:
     """Take the keys that vote on the validator set, and then another validator's seat."""
     taken = [id_ for id_ in _other_validators(trial) if trial.take_key(id_)]
-    if not taken:  # a quorum of their own is a matter of seats, not of roles
+    # Voting with the group's own seats is not counted here; this attack is about stolen keys.
+    if not taken:
         return None
     signers = [
         member.id for member in trial.ledger.configuration.members if member.id in trial.keys

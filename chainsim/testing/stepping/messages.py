@@ -15,7 +15,7 @@ from chainsim.trace.records import MessageMoved, Record
 from consensus.messages import Message
 
 _OWN_REFERENCES: Final = 2
-"""The reference count of a list that no test has kept: the table and ``getrefcount`` hold it."""
+"""The result of ``getrefcount`` for a list that only the table holds; the call itself adds one."""
 _CHANGING_METHODS: Final = (
     *("append", "extend", "insert", "pop", "remove", "clear", "sort", "reverse"),
     *("__setitem__", "__delitem__", "__iadd__", "__imul__"),
@@ -36,8 +36,10 @@ class MessageRow(NamedTuple):
     message: Any
     """The protocol's message as it was sent, with the fields of its type."""
 
-    if not TYPE_CHECKING:  # type: ignore[misc]  # a type checker would accept every name
-        __getattr__ = refuse_unknown  # a named tuple can't inherit from ``GivesHints``
+    # An unknown attribute raises an error with a hint. This is hidden from type checkers, for which
+    # a ``__getattr__`` would make every attribute name valid.
+    if not TYPE_CHECKING:  # type: ignore[misc]
+        __getattr__ = refuse_unknown
 
 
 def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) -> MessageRow:
@@ -107,6 +109,7 @@ class MessageTable:
             rows.append(message_row(move.at_us, move.node, move.peer, move.message, move.what))
         elif move.flight in positions:
             position = positions[move.flight]
-            # A lost copy doesn't undo a delivery, but the receiver's full queue does.
+            # Once a message is delivered, the loss of a duplicate doesn't change its fate. It only
+            # counts as dropped if the receiver's queue then overflows.
             if rows[position].fate != "delivered" or move.cause == "overflow":
                 rows[position] = rows[position]._replace(fate=move.what)

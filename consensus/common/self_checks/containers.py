@@ -1,8 +1,9 @@
 """The bounds of the pools, caches and indexes that PBFT and QBFT share (PBFT rule 32).
 
-No peer may be able to exhaust a replica's memory, and the check ``bounded-memory`` tests that with
-these bounds. Each holds between any two events. Besides limiting sizes, the bounds forbid entries
-for work that is done, so a leak shows at its first entry and not only at the cap.
+No peer may be able to exhaust a replica's memory. The check ``bounded-memory`` therefore tests
+these bounds between events. Besides limiting sizes, they forbid entries for work that is already
+done. A leak thus shows at its first stale entry, long before a container is full. In the lambdas,
+``t`` is the container under test.
 """
 
 from __future__ import annotations
@@ -23,9 +24,10 @@ T = TypeVar("T")
 
 
 class Bound(msgspec.Struct, frozen=True):
-    """A limit on the size or content of some containers, keyed by their names in reports."""
+    """A limit on the size or content of some containers."""
 
     containers: Mapping[str, Any]
+    """The containers that must each keep the limit, by the names that a report uses."""
     text: str
     """The limit in words, for the report of a violation."""
     holds: Callable[[Any], object]
@@ -72,8 +74,8 @@ def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
 
 
 def per_follower(core: Core, ledger: LedgerFacts, tables: Mapping[str, Iterable[str]]) -> Bound:
-    """Like ``per_node``, for tables of the nodes that have asked for blocks. A candidate may have
-    lost its access since, but it stays a party of the ledger."""
+    """Build a bound for tables of followers, the nodes that have asked for blocks. Each key must
+    name a known node or a party. A party may be a former candidate that is known no more."""
     known = per_node(core, tables)
 
     def holds(table: Iterable[str]) -> object:
@@ -96,7 +98,7 @@ def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
 
 def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     """The limits on the containers of the components that PBFT and QBFT share."""
-    yield from _of_transfer(core, ledger)
+    yield from _transfer_bounds(core, ledger)
     yield per_peer("reported", core._reported, REPORTS_KEPT)
     # The sign guard's keys are (message type, epoch, view, sequence).
     signed = {"guard.signed": core.guard._signed}
@@ -119,8 +121,8 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
         lambda t: not t or max(t.values()) - min(t.values()) < interval_us,
     )
     yield at_most("requests.repeated", requests._repeated, core.limits, "pool_total")
-    yield from _of_checkpoints(core)
-    yield from _of_catch_up(core, ledger)
+    yield from _checkpoint_bounds(core)
+    yield from _catch_up_bounds(core, ledger)
     yield Bound(
         {"membership.early": core.membership.early},
         "only messages of the next epoch",
@@ -128,7 +130,7 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     )
 
 
-def _of_transfer(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
+def _transfer_bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     transfer, sources = core.transfer, core.transfer.sources
     yield only_in_transfer(
         core,
@@ -157,7 +159,7 @@ def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
     return Bound(containers, "nothing outside a state transfer", lambda t: is_fetching or not t)
 
 
-def _of_checkpoints(core: Core) -> Iterator[Bound]:
+def _checkpoint_bounds(core: Core) -> Iterator[Bound]:
     checkpoints = core.checkpoints
     yield in_window(core, {"checkpoints.own": checkpoints.own})
     yield in_window(core, {"checkpoints.votes": checkpoints._votes})
@@ -174,12 +176,13 @@ def _of_checkpoints(core: Core) -> Iterator[Bound]:
     )
 
 
-def _of_catch_up(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
-    catch_up, passed = core.catch_up, min(core.executed, core.stable - core.parameters.window)
+def _catch_up_bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
+    # A fetched batch may be kept for one window below the stable checkpoint, but no longer.
+    catch_up, floor = core.catch_up, min(core.executed, core.stable - core.parameters.window)
     yield Bound(
         {"catch_up.caught": catch_up._caught},
         "nothing long executed or beyond batches_ahead",
-        lambda t: all(passed < n <= core.executed + core.limits.batches_ahead for n in t),
+        lambda t: all(floor < n <= core.executed + core.limits.batches_ahead for n in t),
     )
     tables: dict[str, Iterable[str]] = {
         "catch_up.previous": catch_up._previous,

@@ -1,4 +1,4 @@
-"""Floods its peers with votes for later views, later sequences and the next epoch."""
+"""A Byzantine behaviour that floods peers with votes for later views, sequences and epochs."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from nodes.byzantine.sampling import Drawn, Sampling
 EVERY: Final = 16
 """Number of events that the node handles between bursts."""
 BURST: Final = 12
-"""Slots in a burst, each with a proposal and all votes."""
+"""Number of slots (a view and a sequence) in a burst. Each gets a proposal and all votes."""
 BURSTS: Final = 18
 """Total number of bursts; bounds the cost of the simulation."""
 FIRST_SLOTS: Final = 4
-"""Number of sequences used in later views; small, to stay inside the peers' windows."""
+"""Votes for later views use only the next few sequences, so that they are in the peers' windows."""
 
 
 class FutureFlood(Behaviour):
@@ -45,6 +45,7 @@ class FutureFlood(Behaviour):
         """The number of later views flooded so far."""
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        """Pass on the honest node's effects, and add a burst after every ``EVERY`` events."""
         attacker = self.attacker
         for message in sent(effects):
             if isinstance(message, Statement) and message.sender == attacker.id:

@@ -4,10 +4,13 @@ A *line* is the queue of one account in one asset. A payment's *turn* is its sor
 urgent ones first, then by arrival. Netting (``netting.resolve``) finds the payments that can settle
 together, but running it on the whole queue in every block would be slow.
 
-After a block's netting, no set of the remaining payments can settle. So a later solution must
-include a *woken* payment: one that is new, is no longer forbidden, follows a removed one, or whose
-payer has more cash. The solution's other payers all receive money, directly or not, from a woken
-payment; otherwise their part could have settled before.
+After a block's netting, no set of the remaining payments can settle. So any set that can settle
+later must include a payment for which something has changed. Such a payment is *woken*: it is new,
+it is no longer forbidden, an earlier one in its line was removed, or its payer got more cash.
+
+Every other payer in that set must receive money from a woken payment, directly or through others.
+Otherwise its payments could have settled before. So ``candidates`` follows the money from the woken
+payments, and netting needs to look only at the lines that it reaches.
 """
 
 from __future__ import annotations
@@ -24,19 +27,20 @@ from nodes.ledger.values.market_records import Payment, Turn
 Holding: TypeAlias = tuple[str, str]
 """(account, asset)."""
 
-_FRONT: Final[Turn] = (False, 0)
+_FIRST_TURN: Final[Turn] = (False, 0)
 """A turn before that of any payment."""
 
 
 class _Line:
-    """One payer's queue of payments from one account in one asset, in turn."""
+    """The queued payments from one account in one asset, sorted by turn."""
 
     __slots__ = ("dropped", "entries", "free", "left", "spare")
 
     def __init__(self) -> None:
         self.entries: Final[list[tuple[Turn, int, _Line, Payment]]] = []
-        """(turn, amount, payee, payment)."""
+        """(turn, amount, the payee's line, payment)."""
         self.free = 0
+        """The payer's free balance."""
         self.left = 0
         """The payer's free balance if all queued payments of all payers settled."""
         self.dropped = 0
@@ -45,16 +49,17 @@ class _Line:
         """During a search: the net effect on ``left`` of all payments that are ruled out."""
 
     def kept(self) -> Iterator[tuple[Turn, int, _Line, Payment]]:
+        """The entries that the current search has not ruled out."""
         return islice(self.entries, len(self.entries) - self.dropped)
 
     def can_pay(self, turn: Turn) -> bool:
-        """Whether a payment at ``turn`` or later has not been ruled out yet."""
+        """Whether the line still has a payment at ``turn`` or later that is not ruled out."""
         # ``~n`` is ``-n - 1``: the index of the last payment that is not ruled out.
         return self.dropped < len(self.entries) and self.entries[~self.dropped][0] >= turn
 
     def drop(self, payees: set[_Line]) -> None:
-        """Rule out the payer's last payments until it isn't overdrawn, and add their payees to
-        ``payees``."""
+        """Rule out the payer's last payments until it isn't overdrawn. Their payees lose that money
+        and may be overdrawn in turn, so add them to ``payees``."""
         entries, dropped, balance = self.entries, self.dropped, self.left + self.spare
         while balance < 0:
             dropped += 1
@@ -97,7 +102,7 @@ class PaymentLines:
         line = self._lines.get(holding)
         if line is not None:
             if line.entries and free > line.free:
-                self.woken[holding] = _FRONT
+                self.woken[holding] = _FIRST_TURN
             line.free, line.left = free, line.left + free - line.free
 
     def wake(self, payment: Payment) -> None:
@@ -107,7 +112,8 @@ class PaymentLines:
         self.woken[payer] = min(turn, self.woken.get(payer, turn))
 
     def candidates(self) -> list[Payment]:
-        """The queued payments to try, in turn; they include all that can settle."""
+        """Return the payments that netting must try, sorted by turn. They include every payment
+        that can settle."""
         reached: set[_Line] = set()
         touched: set[_Line] = set()
         for payer, turn in sorted(self.woken.items(), key=itemgetter(1), reverse=True):
@@ -119,18 +125,18 @@ class PaymentLines:
         return [payment for _, _, _, payment in entries]
 
 
-def _downstream(start: _Line, turn: Turn, found: set[_Line], touched: set[_Line]) -> set[_Line]:
-    """The queues beyond ``found`` that ``start`` pays into, directly or not; empty if ``start``
-    can't fund its payments up to ``turn``.
+def _downstream(start: _Line, turn: Turn, known: set[_Line], touched: set[_Line]) -> set[_Line]:
+    """Return ``start`` and the lines that it pays into, directly or not, except those in ``known``.
+    Return an empty set if ``start`` can't fund its payments up to ``turn``.
 
-    On the way it drops payments from the ``touched`` lines, as ``netting.resolve`` does. That
-    usually rules out a new payment long before the end of a gridlock's lines.
+    On the way, rule out unfunded payments as ``netting.resolve`` does, and add each changed line to
+    ``touched``. In a gridlock, that usually ends the search long before it has visited all lines.
     """
     reached: set[_Line] = set()
     frontier: deque[Iterable[_Line]] = deque([[start]])
     while frontier:
         for line in frontier.popleft():
-            if line in reached or line in found:
+            if line in reached or line in known:
                 continue
             reached.add(line)
             unchecked = {line}

@@ -1,11 +1,16 @@
 """Finds the currency and the *scale* (a multiplier such as "million") of an amount in a data file.
 
-Each is taken from the first place that states one: the cell, a unit column, the option ``units``,
-the header, a title or note, a workbook's number format. If none does, an amount is in major units
-of the default currency. Places that contradict each other are refused.
+For example, "12.5" under the header "Amount (USD m)" is 12,500,000 US dollars. Currency and scale
+are each taken from the first source that states one: the cell, a unit column, the user's option
+``units``, the header, a title or note, and a workbook's number format. If none does, an amount is
+in major units of the default currency. Sources that contradict each other are refused.
 
-The list ``places`` has the units of the cell, the unit column, the option (if it is set) and the
-header, in that order.
+A *sign* is a currency sign, such as "$" or "K". If a unit is ambiguous, ``options.doubt`` asks the
+user to set ``units``: as an error if the scenario is strict, and else as a warning. In ``units``,
+"ones" means no scale, and "units" also means that titles and number formats name no currency.
+
+The list ``places`` has the units that these sources state: [0] the cell, [1] the unit column, [2]
+the option ``units`` (only if it is set), and last the header.
 """
 
 from __future__ import annotations
@@ -54,21 +59,22 @@ _SCALE_NAMES: Final = {
 }  # fmt: skip
 PLURALS: Final = {"amount": "amounts", "quantity": "quantities"}
 _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
+"""Words that say nothing about the unit when they are in a header, as in "Amount (face value)"."""
 
 
 def asset_and_scale(
     table: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
 ) -> tuple[str, int | None]:
-    """Determine the asset and the scale (None if unstated) of the amount in a record's field
-    ``key``.
+    """Return the asset and the scale (None if unstated) of the amount in ``record.cells[key]``.
 
-    ``beside`` is the text beside the number in its cell, and ``asset`` the one that the row names,
-    if any. A non-empty ``default`` replaces the scenario's home currency.
+    ``beside`` is the text next to the number in its cell, such as "USD m". ``asset`` is the asset
+    that the row names, if any. A non-empty ``default`` replaces the scenario's home currency.
     """
     cell, currencies = record.cells[key], options.currencies
+    # A number with no unit of its own gets the same result in every row, so that is cached.
     is_bare = not (beside or cell.format or "unit" in record.cells)
-    if is_bare and (settled := table.settled.get((key, asset, default))):
-        return settled
+    if is_bare and (cached := table.settled.get((key, asset, default))):
+        return cached
     places = [_cell_unit(table, cell, key, beside, options), _row_unit(table, record)]
     places += _column_units(table, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
@@ -78,7 +84,8 @@ def asset_and_scale(
     named = next((place.currency for place in places if place.currency), ())
     if not row_currency and (foreign := foreign_currency(table, key, beside, places, options)):
         named = (foreign,)
-    # A later place may narrow a shared sign down, as "CAD" in the header does a cell's "$".
+    # Several currencies share a sign such as "$". A later source, like "CAD" in the header, can
+    # say which one is meant.
     named = next(
         (place.currency for place in places if place.currency and {*place.currency} < {*named}),
         named,
@@ -90,15 +97,15 @@ def asset_and_scale(
             cell.column,
         )
     # The word "units" in the option turns off the currencies of titles and number formats.
-    is_declined = "units" in options.units.get(key, "").split()
-    if not named and not is_declined:
+    ignores_titles = "units" in options.units.get(key, "").split()
+    if not named and not ignores_titles:
         named = title_currency(table, key, row_currency, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
     scale = title_scale(table, key, options) if scale is None else scale
-    # The text that gave this row a scale of its own, if any.
+    # The text that gave this row a scale of its own, if any: from its cell, or its unit column.
     mark = "" if places[1].scale is None else record.cells["unit"].text
     mark = mark if places[0].scale is None else beside
-    if cell.format and not is_declined:
+    if cell.format and not ignores_titles:
         shown = _format_unit(table, cell, key, (row_currency,) if row_currency else named, options)
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
@@ -107,27 +114,28 @@ def asset_and_scale(
         named = header_currency(
             table, key, (row_currency,) if row_currency else named, asset, options
         )
-    meant = asset or usual
+    chosen = asset or usual
     if named and not asset:
-        meant = currency_of_amount(named, beside, key, default, options)
+        chosen = currency_of_amount(named, beside, key, default, options)
     if not any(place.currency for place in places):
-        doubt_last_letter(table, key, row_currency or meant, options)
+        doubt_last_letter(table, key, row_currency or chosen, options)
     if scale:
-        scale = _overruled_scale(table, key, mark, row_currency or meant, places, options) or scale
-    _note(options, key, scale, mark, "" if named or row_currency else meant)
+        scale = _local_scale(table, key, mark, row_currency or chosen, places, options) or scale
+    _note_unit(options, key, scale, mark, "" if named or row_currency else chosen)
     if is_bare:
-        table.settled[key, asset, default] = meant, scale
-    return meant, scale
+        table.settled[key, asset, default] = chosen, scale
+    return chosen, scale
 
 
 def _cell_unit(table: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
-    """The unit written ``beside`` a number.
+    """Parse the text ``beside`` a number as its unit.
 
-    An unknown word, such as "Tk.", may stand for a minus in some rows. The option ``units`` can
-    therefore say what it means only if every cell has it.
+    Unknown text, such as "Tk.", is ignored only if the option ``units`` states the whole unit and
+    every cell of the column has the same text. If only some cells had it, it might mean "minus".
     """
     is_stated = bool(beside) and _is_fully_stated(key, options) and len(table.marks(key)) == 1
-    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, table.codes)  # K, the kyat
+    # "K" may mean thousands, or be the sign of Myanmar's kyat.
+    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, table.codes)
     if is_stated and (is_sign_or_scale or not is_unit(beside)):
         return _NO_UNIT
     if is_sign_or_scale:
@@ -151,8 +159,12 @@ def _is_fully_stated(key: str, options: Reading) -> bool:
 def _stored_scale(
     cell: CellEntry, key: str, stated: int | None, suffix: int | None, options: Reading
 ) -> int | None:
-    """The scale of a workbook's stored number. The scales that the file has ``stated``, and that
-    the number format shows as a ``suffix``, may describe a number that the format has divided."""
+    """Return the scale of the number that a workbook's cell stores.
+
+    A number format can divide for display, so that a stored 5000000 shows as "5 m". A title such as
+    "in millions" then describes the display, and the stored number has no scale. ``stated`` is the
+    scale that the file states elsewhere, and ``suffix`` the one in the number format.
+    """
     division = DIVISION.search(cell.format)
     if division is None:
         if stated is None and suffix and "cr" in words(cell.format).split():
@@ -181,11 +193,14 @@ def _credit_or_crore(
     return places[0]
 
 
-def _overruled_scale(
+def _local_scale(
     table: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
 ) -> int | None:
-    """Question an abbreviation in a row's ``mark``, the header or a title if it means another scale
-    in the currency's country. Return the scale in ``units`` if that settles the question."""
+    """Check for a scale abbreviation that means something else in the currency's country.
+
+    The abbreviation may be in the row's ``mark``, the header or a title. Return the local scale if
+    the option ``units`` confirms it, and else None. If ``units`` names no scale, ask the user.
+    """
     source = mark or table.headers.get(key, "")
     if all(place.scale is None for place in places):
         source = " ".join(row.text for row in table.remarks)
@@ -200,7 +215,7 @@ def _overruled_scale(
         cause = (
             f'"{local.abbreviation}" is read as in English, but locally means a {word} {currency}'
         )
-        # Files in English do use the other abbreviations, so those only get a warning.
+        # English files use the other abbreviations in their English sense, so only warn of those.
         report = options.doubt_unit if local == CHILEAN_THOUSANDS else options.warn
         question = "name the scale; for the local one"
         report(cause, question, table.records[0].line, units={key: f"{currency} {word}"})
@@ -210,7 +225,8 @@ def _overruled_scale(
 def _format_unit(
     table: Table, cell: CellEntry, key: str, stated: tuple[str, ...], options: Reading
 ) -> MoneyUnit:
-    """The unit in a cell's number format, unless it contradicts the ``stated`` currencies."""
+    """Return the unit in a cell's number format, or no unit if the format is not understood or
+    contradicts the currencies that are ``stated`` elsewhere."""
     if not isinstance(cell.value, Decimal):
         return _NO_UNIT
     codes = table.formats[cell.column]
@@ -245,7 +261,8 @@ def _format_unit(
     return _NO_UNIT
 
 
-def _note(options: Reading, key: str, scale: int | None, mark: str, assumed: str) -> None:
+def _note_unit(options: Reading, key: str, scale: int | None, mark: str, assumed: str) -> None:
+    """Tell the user, in the file's summary, the scale and any ``assumed`` currency of a column."""
     summary = options.summary
     column = f'{PLURALS[key]} marked "{mark}"' if mark else PLURALS[key]
     if scale is None:
@@ -258,7 +275,7 @@ def _note(options: Reading, key: str, scale: int | None, mark: str, assumed: str
         summary.note(f"default: amounts without a currency are in {assumed}")
 
 
-def _parsed(text: str, codes: Codes) -> MoneyUnit:
+def _parse_unit(text: str, codes: Codes) -> MoneyUnit:
     try:
         return unit_of(with_codes(text, codes), codes)
     except ValueError as error:
@@ -284,8 +301,10 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
     """The units stated for a column: first by the options, then by its header."""
     header, unit = table.headers.get(key, ""), table.units.get(key, "")
     in_header, is_clear = _header_unit(with_codes(header, table.codes), table.codes)
-    is_credit = "cr" in words(header).split() and not in_header.currency  # or crores
-    if not is_clear and not in_header.currency:  # a shared sign leaves only the currency open
+    # "Cr" in a header without a currency may mean credits instead of crores.
+    is_credit = "cr" in words(header).split() and not in_header.currency
+    # An unknown word may be a local currency sign. If so, judge the header again without it.
+    if not is_clear and not in_header.currency:
         sign, users = local_sign(header, table.codes)
         if in_header.scale is None or table.codes.issuperset(users):
             _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), table.codes)
@@ -298,22 +317,22 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
             text += '"billion", or "ones" if there is none'
             scale = header_scale(header, table.codes)
             question = OptionNeeded(text, units={key: scale})
-            if scale == OPEN:  # trials need some scale to find the further questions
+            # The loader retries with example answers to find further questions, so give it one.
+            if scale == OPEN:
                 question.examples = [{"units": {key: "ones"}}]
             raise question
-        return [_parsed(unit, table.codes)]
+        return [_parse_unit(unit, table.codes)]
     named = [word for word in options.units[key].split() if word not in options.decimals]
-    factors = [
-        word for word in named if re.fullmatch("[1-9][0-9]{0,12}", word)
-    ]  # one bond's face value
-    stated = _parsed(" ".join(word for word in named if word not in factors), table.codes)
+    # A number in the option is the face value of one bond, and multiplies the scale.
+    factors = [word for word in named if re.fullmatch("[1-9][0-9]{0,12}", word)]
+    stated = _parse_unit(" ".join(word for word in named if word not in factors), table.codes)
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, in_header.scale) and stated.scale != in_header.scale
     other_currency = (
         stated.currency and in_header.currency and not {*stated.currency} & {*in_header.currency}
     )
-    # The option may overrule a header with a local sign, as it may a cell with one.
+    # The option must not contradict the header, unless the header relies on a local currency sign.
     _, is_binding = _header_unit(header, table.codes)
     is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, table.codes)
     if is_binding and ((other_scale and not is_scale_open) or other_currency):

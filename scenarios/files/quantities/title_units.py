@@ -1,7 +1,11 @@
 """Applies the scale and the currency in a table's titles and notes to a column of amounts.
 
-A title may say "in millions" in a language that chainsim doesn't know, so a file with a title but
-no scale gets a warning until the option ``units`` is set.
+For example, the title "Payments, in millions of USD" scales all amounts below it. A title may say
+that in a language that chainsim doesn't know. So a file with a title but no known scale gets a
+warning until the user sets the option ``units``.
+
+``key`` is the column, such as "amount". ``OptionNeeded``, ``options.doubt_unit`` and
+``options.warn`` ask the user about an unclear title, and suggest a value for ``units``.
 """
 
 from __future__ import annotations
@@ -46,6 +50,7 @@ def title_scale(table: Table, key: str, options: Reading) -> int | None:
             raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
         cause += ", but the word or number before its scale is not applied"
         options.warn(cause, f"to {question}", row.line, units=remedy)
+    # No scale was found (``rows`` is empty). Report the titles that might still state one.
     if (row := in_titles.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
     elif not rows and key in options.units:  # the option names only a currency
@@ -55,6 +60,7 @@ def title_scale(table: Table, key: str, options: Reading) -> int | None:
         doubt_titles(
             [remark for remark in table.remarks if not is_unit(remark.text)], key, options.warn
         )
+    # A word such as "K" may be a currency sign instead of a scale.
     if rows and not in_titles.currencies:
         for word in re.findall(r"\w+", rows[0].text):
             if SCALES.get(word.lower()) in in_titles.scales and is_sign(word, table.codes):
@@ -76,7 +82,8 @@ def _local_scale(title: str, codes: Codes) -> str:
 
 
 def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]) -> None:
-    """Report the titles and notes, if any, of a table whose column ``key`` has no stated scale."""
+    """Tell the user, through ``report``, that the titles ``rows`` were not understood and might
+    give a scale for the column ``key``. Does nothing if there are no such titles."""
     if rows:
         texts, verb = listed((f'"{row.text[:80]}"' for row in rows), 4), "are" if rows[1:] else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
@@ -88,17 +95,18 @@ def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]
 
 @lru_cache(maxsize=8)
 def _names_only(title: str, header: str, other_header: str) -> bool:
-    """Whether a title has a word of ``header`` that is neither a unit nor in ``other_header``."""
+    """Whether a title refers to the column ``header`` alone: it has a word of that header which is
+    no unit and doesn't occur in ``other_header``."""
     said, named, other = (set(words(text).split()) for text in (title, header, other_header))
     return bool(said & (named - other - MONEY))
 
 
 def title_currency(table: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
-    """The currencies that a table's titles may mean for the column ``key``; empty if they name
-    none.
+    """Return the currencies that a table's titles may mean for the column ``key``, if any.
 
-    ``own`` is the currency of the row's asset, if any, and ``usual`` the default. With ``asks``, a
-    title that contradicts them raises ``OptionNeeded``.
+    There can be several, since "$" has many. ``own`` is the currency of the row's asset, which
+    takes precedence, and ``usual`` is the default. If ``asks`` is set, a title that contradicts
+    these raises ``OptionNeeded``.
     """
     in_titles = titles(table.remarks, table.codes)
     if not asks:

@@ -22,7 +22,8 @@ from scenarios.workload.script import Script
 
 
 def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report a number of replies that is unsafe, or that tolerated faults make unreachable."""
+    """Report an invalid ``clients.replies``, the number of matching replies that a client awaits.
+    Fewer than f+1 could all be Byzantine, and more than a quorum may never arrive."""
     clients, n = scenario.clients, len(seats(scenario))
     if not (n and isinstance(clients, Clients) and isinstance(clients.replies, int)):
         return
@@ -40,10 +41,10 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 def client_count_problems(
     scenario: Scenario, genesis: Genesis, keys: Keys
 ) -> Iterator[ScenarioError]:
-    """Report the workload whose senders take the number of nodes above ``MAX_NODES``, and a
-    new sender whose client would have the id of an observer."""
-    room = room_for_clients(scenario)
-    # Genesis lacks the senders that a script, or a life cycle of ``market``, registers.
+    """Report a scenario whose clients don't fit into ``MAX_NODES``, at the workload that exceeds
+    the limit. Also report an observer that has the same id as a client that a script adds."""
+    max_clients = room_for_clients(scenario)
+    # Scripts can register parties during the run, so genesis doesn't list all senders.
     scripts = [load for load in scenario.workload if isinstance(load, Script)]
     newcomers = {party for script in scripts for party, _ in script.registrations()}
     for position, observer in enumerate(scenario.observers):
@@ -52,15 +53,17 @@ def client_count_problems(
             problem = f'a script sends as the party "{observer.id}"; rename one of the two'
             yield ScenarioError(f"observers[{position}].id", problem)
     cycles = sum(load.cycles for load in scenario.workload if isinstance(load, Market))
-    if len(genesis.parties) + len(newcomers) + 2 * cycles <= room:
+    # Planning all transactions is slow, so skip it if even an upper bound on the senders fits.
+    # The bound allows two new parties for each generated deal (cycle) of a ``market`` workload.
+    if len(genesis.parties) + len(newcomers) + 2 * cycles <= max_clients:
         return
-    firsts: dict[str, Submission] = {}
-    place = "observers"
+    first_sent: dict[str, Submission] = {}
+    error_path = "observers"
     for submission in submissions(scenario, genesis, keys):
-        if firsts.setdefault(submission.party, submission) is submission:
+        if first_sent.setdefault(submission.party, submission) is submission:
             index = submission.workload
-            place = submission.path if index is None else f"workload[{index}]"
-            if len(firsts) > room:
+            error_path = submission.path if index is None else f"workload[{index}]"
+            if len(first_sent) > max_clients:
                 break
-    if problem := room_problem(scenario, len(active_parties(scenario, firsts.values()))):
-        yield ScenarioError(place, problem)
+    if problem := room_problem(scenario, len(active_parties(scenario, first_sent.values()))):
+        yield ScenarioError(error_path, problem)

@@ -1,7 +1,8 @@
 """Merges a scenario file over the one that it ``extends``.
 
 The extending file is the *variant*, and the other its *base*. Both are parsed TOML *documents*. A
-*path* such as ``validators[2].city`` names a value in a document.
+*path* such as ``validators[2].city`` names a value in a document. In names, ``own`` always means
+the variant's. The merge remembers where each value came from, so that an error can name its file.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ BY_ID: Final = (
 
 _ENTRY: Final = re.compile(r"[^\[]+\[[0-9]+\]")
 _SERIAL: Final = re.compile(r"[0-9]+|(?<=-)[a-z]\b")
-"""Matches the part in which the ids of a group differ on purpose: v3, bank-a."""
+"""Matches the number or letter that tells the ids of a group apart, as in v3 or bank-a."""
 
 
 class Extension:
@@ -35,6 +36,7 @@ class Extension:
     def __init__(self, replaced: list[str]) -> None:
         self._replaced: Final = replaced
         self._inherited: Final[set[str]] = set()
+        """The paths of the base that the merge has visited, to detect typos in ``replaced``."""
         self.errors: Final[list[ScenarioError]] = []
         self.warnings: Final[list[str]] = []
         self._own: Final[set[str]] = set(replaced)
@@ -48,44 +50,50 @@ class Extension:
         return not any(path[:end] in self._own for end in ends)
 
     def own_path(self, path: str) -> str:
-        """The variant's path for a path of the merged document, whose indexes may differ."""
+        """Translate a path of the merged document to the variant, where an entry may have another
+        index. Return "" for a path into an entry that only the base has."""
         entry = _ENTRY.match(path)
         own = self._entries.get(entry[0]) if entry else None
-        return path if entry is None or own is None else own and own + path[entry.end() :]
+        if entry is None or own is None:
+            return path
+        return own + path[entry.end() :] if own else ""
 
     def merged(self, base: dict[str, Any], own: dict[str, Any]) -> dict[str, Any]:
         """The merged document. Problems are added to ``errors``."""
-        document = self._table(base, own, "")
+        document = self._merge_tables(base, own, "")
         for path in self._replaced:
             if path not in self._inherited:
                 text = f'"{path}" is not in the base{did_you_mean(path, self._inherited)}'
                 self.errors.append(ScenarioError("replace", text))
         return document
 
-    def _table(self, base: dict[str, Any], own: dict[str, Any], path: str) -> dict[str, Any]:
+    def _merge_tables(self, base: dict[str, Any], own: dict[str, Any], path: str) -> dict[str, Any]:
         table: dict[str, Any] = {}
         for key in base | own:
             place = join(path, key)
             if key in base:
                 self._inherited.add(place)
             if key not in base or place in self._replaced:
-                table |= {key: own[key]} if key in own else {}
+                if key in own:
+                    table[key] = own[key]
             else:
                 is_merged = key in own or isinstance(base[key], dict)
                 table[key] = (
-                    self._value(base[key], own.get(key, {}), place) if is_merged else base[key]
+                    self._merge_values(base[key], own.get(key, {}), place)
+                    if is_merged
+                    else base[key]
                 )
         return table
 
-    def _value(self, base: Any, own: Any, path: str) -> Any:
+    def _merge_values(self, base: Any, own: Any, path: str) -> Any:
         if is_file(base) and isinstance(own, dict) and "file" not in own:
             base = {"file": base}  # the variant gives options for the base's data file
         if isinstance(base, dict) and isinstance(own, dict):
             # Tables of different kinds, or for different files, have nothing in common to merge.
             if all(own.get(key, base.get(key)) == base.get(key) for key in ("kind", "file")):
-                return self._table(base, own, path)
+                return self._merge_tables(base, own, path)
         elif path in BY_ID and own and _has_ids(base) and _has_ids(own):
-            return self._by_id(base, own, path)
+            return self._merge_by_id(base, own, path)
         elif isinstance(base, list) and _changes_entries(own, path):
             remedy = f"{WHOLE_ARRAY}, which replaces that of the base"
             if path in BY_ID:
@@ -95,11 +103,14 @@ class Extension:
         self._own.add(path)
         return own
 
-    def _by_id(self, base: list[Any], own: list[Any], path: str) -> list[Any]:
+    def _merge_by_id(self, base: list[Any], own: list[Any], path: str) -> list[Any]:
+        """Merge two arrays of tables by ``id``. The base's order is kept, and new ids follow."""
         entries = {entry["id"]: entry for entry in base}
         unchanged = [
             entry["id"] for entry in own if entry.items() <= entries.get(entry["id"], {}).items()
         ]
+        # A variant that repeats some entries unchanged and omits others probably expects the
+        # omitted ones to disappear. They would stay, so report that.
         if unchanged and entries.keys() - {entry["id"] for entry in own}:
             text = f'"{unchanged[0]}" changes nothing, and the other entries stay; list only '
             text += f'changes, or add replace = ["{path}"] to have just these'
@@ -113,12 +124,13 @@ class Extension:
             change = own[changes[id_]] if id_ in changes else {}
             if id_ not in entries and (hint := _spelling_hint(id_, untouched)):
                 self.warnings.append(f'{path}: "{id_}" is not in the base, so it is added{hint}')
-            merged.append(self._table(entries.get(id_, {}), change, place))
+            merged.append(self._merge_tables(entries.get(id_, {}), change, place))
         return merged
 
 
 def _changes_entries(value: Any, path: str) -> bool:
-    """Whether a variant's value is meant to change single entries of an array of its base."""
+    """Whether a variant wrongly tries to change single entries of an array that is replaced as a
+    whole: by index, as in ``faults.0``, or with entries that lack their ``kind``."""
     if isinstance(value, dict):
         return any(key.isdecimal() for key in value)
     is_tagged = path in ("faults", "workload") and isinstance(value, list)
@@ -127,6 +139,7 @@ def _changes_entries(value: Any, path: str) -> bool:
 
 def _spelling_hint(new: str, ids: list[str]) -> str:
     """A hint at the id of which ``new`` is probably a misspelling, or ""."""
+    # v5 next to v4 is a new member of a numbered group, and no typo.
     if any(_SERIAL.sub("#", id_) == _SERIAL.sub("#", new) for id_ in ids):
         return ""
     return typing_hint(new, ids)

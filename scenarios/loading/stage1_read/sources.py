@@ -2,7 +2,8 @@
 
 The extending file is a *variant* of its *base*, which may have a base in turn. A ``Source`` keeps
 this chain, so that an error at a *path* such as ``faults[0].at`` can name the right file and line.
-The file's ``schema`` number selects its ``Meanings``: the defaults and readings of that version.
+The file's ``schema`` number selects its ``Meanings``: the defaults and interpretations that applied
+in that version of the file format, so that old files keep their behaviour.
 """
 
 from __future__ import annotations
@@ -44,17 +45,20 @@ _DEEP_KEY: Final = re.compile(
     rf"""(?:^|[{{,])[ \t\[]*+(?:{_KEY}[ \t]*+\.[ \t]*+){{{MAX_DEPTH}}}""",
     re.MULTILINE,
 )
+"""Matches a dotted key with more than ``MAX_DEPTH`` parts."""
 MAX_BASES: Final = 10
 """The maximum length of a chain of files that extend one another."""
 RELEASED_WITH_SCHEMA_2: Final = "library-0.5.0.txt"
-"""Lists the shipped scenarios whose variants inherit schema 2, as they did in that release."""
+"""The data file that lists the scenarios shipped with release 0.5.0. They have a newer schema
+today, but a user's file that extends one still inherits schema 2, so that its behaviour doesn't
+change."""
 RELEASED_WITH_SCHEMA_3: Final = ("national-day", "sovereign-week")
-"""The shipped scenarios of a later schema whose variants still inherit schema 3."""
+"""The shipped scenarios from which a user's file inherits schema 3, for the same reason."""
 
 
 class Source:
-    """The parsed ``document`` of a scenario's text, merged over its bases. Raises
-    ``ScenarioErrors``."""
+    """One scenario file, whose ``document`` is its parsed text merged over its bases. The
+    constructor raises ``ScenarioErrors`` if that fails."""
 
     def __init__(self, text: str, name: str, folder: Path, variants: tuple[Path, ...] = ()) -> None:
         """``variants`` are the files that extend this one, the outermost first."""
@@ -65,7 +69,7 @@ class Source:
         self._base: Source | None = None
         self._extension = Extension([])
         self.warnings: list[str] = []
-        """Doubts about the merge of this file and its bases."""
+        """The warnings from merging this file with its bases."""
         self.document = _parse(self.text, name)
         check_depth(self.document, name)
         self.top_level: Final = {
@@ -73,6 +77,7 @@ class Source:
         }
         """The keys that this file itself sets at the top level, other than tables."""
         self._path: Final = folder / Path(name).name
+        # A file that an older release saved gets the settings with which it ran then.
         keep_behaviour(self.document, self.text, self._path)
         if "extends" in self.document:
             self._extend(folder, (*variants, self._path.resolve()))
@@ -83,9 +88,10 @@ class Source:
         shorthands.expand_validators(self.document)
         shorthands.expand_latency(self.document)
         self.node_ids: Final = shorthands.node_ids(self.document)
-        """The validators and observers, before any variant or override changes them."""
+        """The ids of the validators and observers, before a variant or override changes them."""
 
     def _extend(self, folder: Path, chain: tuple[Path, ...]) -> None:
+        """Load the base and merge this file over it. ``chain`` has this file and its variants."""
         named, replaced = self.document.pop("extends"), self.document.pop("replace", [])
         if not isinstance(named, str):
             text = 'expected one file or shipped scenario, like "base.toml" or "quick"'
@@ -158,16 +164,16 @@ class Source:
         return self._origin(path)[1] if self._base else self
 
     def defaulting(self, path: str) -> Source:
-        """The file whose default applies at ``path``, where no file has a value: the deepest base
-        from which that value would be inherited, or else this file."""
+        """Return the file whose schema decides the default of ``path``, which no file sets. That is
+        the deepest base from which the value would be inherited, or else this file."""
         if self._base and self._extension.inherits(path):
             return self._base.defaulting(path)
         return self
 
     def _origin(self, path: str) -> tuple[int, Source, int | None]:
-        """Find the file that defines the longest beginning of ``path``.
+        """Find the file, this one or a base, that defines the longest prefix of ``path``.
 
-        Return the number of the path's keys and indexes that it has, the file, and the line.
+        Return (the number of keys and indexes in that prefix, the file, the line in it).
         """
         from scenarios.syntax.line_numbers import line_of
 
@@ -221,7 +227,7 @@ def read_text(argument: str) -> str:
 
 
 def _may_be_saved(start: bytes) -> bool:
-    """Whether a file begins like a saved one. The tables at its end have not been read yet."""
+    """Whether the beginning of a file looks as if chainsim saved it, which allows a larger size."""
     text = start.decode(errors="replace")
     return "\n[[workload.rows]]\n" in text or states_defaults(text) or is_saved(text)
 
@@ -231,7 +237,8 @@ def _fail(source: str, message: str, line: int | None = None) -> NoReturn:
 
 
 def _parse(text: str, source: str) -> dict[str, Any]:
-    if deep := _DEEP_KEY.search(text):  # tomllib needs memory quadratic in a key's length
+    # Refuse very deep keys before parsing: tomllib's memory grows with the square of a key's depth.
+    if deep := _DEEP_KEY.search(text):
         _fail(source, _TOO_DEEP, text.count("\n", 0, deep.start()) + 1)
     try:
         # TOML allows CRLF; a lone CR is an error that tomllib reports.

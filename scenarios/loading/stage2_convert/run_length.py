@@ -20,7 +20,8 @@ MAX_DURATION_US: Final = 2**64 - 1
 MAX_WORKING_DAYS: Final = 200_000
 """The limit on days with transactions. Simulating so many takes about half an hour."""
 MAX_LISTED_DAYS: Final = 10_000_000
-"""The limit on days whose dates or opening hours are only listed, which takes minutes."""
+"""The limit on days that have no transactions, but whose dates or opening hours the planner must
+still list. Listing so many takes minutes."""
 
 
 def length_problem(scenario: Scenario) -> str:
@@ -29,9 +30,9 @@ def length_problem(scenario: Scenario) -> str:
         years = MAX_DURATION_US // (365 * CLOCK_DAY_US)
         return f"the limit is {years:,} years; shorten the run"
     day_us = scenario.calendar.day
-    # A scenario that a test saved may plan far beyond its duration, which alone is simulated.
+    # A scenario saved by a test may plan beyond its duration, but only the duration is simulated.
     planned_us = min(scenario.plan_until or scenario.duration, scenario.duration)
-    # Validation reports a day without length.
+    # A day of length 0 is reported elsewhere. A short run is within both limits.
     if not day_us or planned_us // day_us <= MAX_WORKING_DAYS:
         return ""
     limit = _limit_on_days(scenario)

@@ -21,16 +21,18 @@ from scenarios.verbs.spec import VerbError
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
-    """A transaction for each stage that the exchange lacks at genesis. The run skips those that
-    have been done by then."""
+    """Returns a transaction for each licensing stage that the exchange has not passed at genesis.
+    If an earlier action of the run completes a stage, the run skips that transaction."""
     names, governance, verb = planning.names, planning.governance, request.verb
     firm, grade = governance.exchange(verb), (verb.as_ or "full").lower()
+    # Each stage is a pair: the role that signs it, and its transaction.
     licensor, stages = authority(names, verb, "pvara"), licensing(firm)
     if grade == "noc":
         return [Part(licensor, stages[0][1])]
     if grade != "full":
         raise VerbError("as", f'expected "noc" or "full", got {quoted(grade)}')
     parts = []
+    # A full licence requires that the ministry has put the regulations into force.
     regulations = tx.RegulationsCommence()
     if governance.at_start.may_apply(firm) and not governance.at_start.has_passed(regulations):
         parts.append(Part(names.with_role("mof"), regulations, (licensor,)))

@@ -1,8 +1,9 @@
 """Generates random auctions for the ``market`` workload, a fuzzer for the ledger.
 
-An auction goes through open or sealed bids, cut-off, allotment and settlement. ``cycle`` is a
-cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, and ``wrong``
-sometimes plans invalid ones. ``misses()`` decides at random whether to make such a mistake.
+An auction goes through open or sealed bids, cut-off, allotment and settlement. The workload's plan
+is divided into *rounds*, and ``cycle`` is a cursor in them. Its ``add`` plans a transaction,
+``put`` may add a faulty variant of it, and ``send`` also moves on to a later round. ``wrong`` plans
+some of the given invalid transactions, and ``misses()`` decides at random to make a mistake.
 
 ``sbp`` is the central bank. Prices and rates with ``_e4`` are in ten-thousandths, so 985_000 is
 98.5. A value that ``pick`` lists twice is twice as likely.
@@ -41,9 +42,10 @@ PRICES_E4: Final = (985_000, 990_000, 990_000, 997_531)
 RATES_E4: Final = (95_000, 100_000, 100_000, 103_217)
 """The prices and rates that random bids use; they are few, so that bids tie."""
 YIELD_CUTS_E4: Final = (0, 0, 100_000, 103_767)
-"""The amounts by which an auction may lower all its yields: to around zero, or below it."""
+"""An auction lowers all its yields by one of these amounts, to test zero and negative yields."""
 WIDE_TARGET: Final = 800
-"""An auction size, in denominations, large enough for non-competitive bids on a sukuk."""
+"""A large auction size, in units. Non-competitive bids are limited to a fraction of the size, so a
+sukuk's auction must be this large to admit any."""
 SEALED_ROUNDS: Final = 4
 """The number of planning rounds from opening a sealed auction to its deadline for bids."""
 
@@ -99,12 +101,14 @@ class _Auction:
         """Whether bids quote a yield or a coupon rate, rather than a price."""
         self._cut_e4 = 0
         if rules.by_yield and plan.genesis.rules.negative_yields:
-            # A separate random stream leaves the other draws of the plan as they are.
+            # Use a separate random stream, so that existing seeds keep the rest of their plans.
             self._cut_e4 = Stream(0, f"market/yields/{series.isin}/{self._id}").pick(YIELD_CUTS_E4)
         step = pro_rata_step(plan.genesis, series)
         self._unit: Final = (
             series.denomination if series.underlying else plan.pick(series.denomination, step)
         )
+        # The target is a few units, so that bids compete, or else wide. Auctions by rate get the
+        # wide target more often.
         self._target: Final = self._unit * plan.pick(
             3, 7, 10, *[WIDE_TARGET] * (3 if self._by_rate else 1)
         )
@@ -112,7 +116,7 @@ class _Auction:
         """(dealer, bidder, bid) of the valid bids."""
         self._hurried: Final = cycle.misses()
         """Whether the close, the allotment and a premature settlement are sent at one instant."""
-        self._due = 0
+        self._settlement_day = 0
         """The business day of settlement."""
         self.lots: Final[list[Lot]] = []
         """The allotments that the auction's winning bids get."""
@@ -123,7 +127,7 @@ class _Auction:
         cycle.keep_day(2)
         states_days = plan.allows(RuleSet.settlement_days) and plan.one_in(3)
         days = plan.pick(0, 1, 2, 3) if states_days else None
-        self._due = cycle.day + (1 if days is None else days)
+        self._settlement_day = cycle.day + (1 if days is None else days)
         window_end = cycle.round + SEALED_ROUNDS
         timed = series.sealed or plan.one_in(4)
         opening = tx.AuctionOpen(
@@ -138,8 +142,8 @@ class _Auction:
         other = replace(opening, id=plan.name("auction"), closes_at_us=None)
         others = [replace(other, series=item.id) for item in plan.genesis.series]
         cycle.wrong(self._sbp, [other, *plan.stream.sample(others, 1)])
-        # An opening in a random later round may come before the series' issue, or be due for
-        # settlement at or after its maturity.
+        # Sometimes open another auction in a random later round. That tests openings before the
+        # series' issue date, and settlements at or after its maturity.
         if cycle.misses():
             late = Cycle(
                 plan, plan.stream.between(cycle.round, len(plan.rounds) + cycle.round // 2)
@@ -208,7 +212,8 @@ class _Auction:
             tx.BidCommit(auction=self._id, reference=1_000, commitment=bytes(32)),
         ]
         self._cycle.wrong(dealer, wrong)
-        if self._by_rate:  # such auctions are rare, so each gets a rate at or beyond a limit
+        # Auctions by rate are rare, so always test a rate at or beyond a limit in them.
+        if self._by_rate:
             lowest_e4 = MIN_YIELD_E4 if self._cut_e4 else 0
             rate_e4 = self._cycle.plan.pick(lowest_e4, MAX_COUPON_E4, MAX_COUPON_E4 + 1)
             self._cycle.add(dealer, replace(extra, reference=1_003, rate_e4=rate_e4))
@@ -252,6 +257,7 @@ class _Auction:
         ]
         cutoff, amount = clearing(offers, self._target)
         closing = tx.AuctionClose(auction=self._id, cutoff_e4=sign * cutoff, amount=amount)
+        # Invalid closes: the amount is too large or odd, or the cut-off is off by 5 or is absurd.
         wrong = [
             replace(closing, amount=self._target + self._series.denomination),
             replace(closing, amount=max(0, amount - 1)),
@@ -299,9 +305,9 @@ class _Auction:
 
     def settle(self) -> None:
         cycle, body = self._cycle, tx.AuctionSettle(auction=self._id)
-        if cycle.day < self._due:
+        if cycle.day < self._settlement_day:
             cycle.wrong(self._sbp, [body])
-        cycle.wait_for_day(self._due)
+        cycle.wait_for_day(self._settlement_day)
         cycle.send(self._sbp, body, affects=[lot.holder for lot in self.lots])
 
 

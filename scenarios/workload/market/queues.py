@@ -1,9 +1,10 @@
 """Generates queued payments, and trades that are agreed (*matched*) before they are funded.
 
 Both wait on the ledger until the cash arrives. They are random deals of the ``market`` workload, a
-fuzzer for the ledger. ``cycle`` is a cursor in the plan's rounds: ``put`` and ``send`` plan a
-transaction, and ``wrong`` sometimes plans invalid ones. A ``Lot`` is an amount of a series in a
-trader's account, and ``sbp`` is the central bank.
+fuzzer for the ledger. Its plan is divided into *rounds*, and ``cycle`` is a cursor in them:
+``cycle.put`` and ``cycle.send`` plan a valid transaction, ``cycle.wrong`` sometimes plans invalid
+ones, and ``cycle.wait`` moves on to a later round. A ``Lot`` is an amount of a series in a trader's
+account, and ``sbp`` is the central bank.
 """
 
 from __future__ import annotations
@@ -39,7 +40,8 @@ def queued_payments(cycle: Cycle) -> None:
     # Each account pays the next in the ring, and some also pay a random other one.
     pairs = list(zip(ring, ring[1:] + ring[:1], strict=True))
     pairs += [(payer, plan.trader(payer, among=ring)) for payer in ring if plan.one_in(2)]
-    # Under rules without urgency nothing is drawn for it, so released scenarios keep their plans.
+    # Older ledger rules have no urgent payments. No random numbers are drawn for urgency then, so
+    # that the seeds of older scenarios keep producing the same plans.
     has_urgency = plan.genesis.rules.urgent_payments
     if has_urgency:
         # One payer gets a longer queue, in which several payments have the same urgency.
@@ -56,9 +58,9 @@ def queued_payments(cycle: Cycle) -> None:
         )
         if has_urgency:
             payment = replace(payment, urgent=plan.pick(True, False, UNSET))
-        other = replace(payment, id=None)
-        wrong = [replace(other, deadline_us=0), replace(other, target=payer.cash)]
-        cycle.wrong(payer.id, [*wrong, replace(other, travel_hash=None), payment])
+        unnamed = replace(payment, id=None)
+        wrong = [replace(unnamed, deadline_us=0), replace(unnamed, target=payer.cash)]
+        cycle.wrong(payer.id, [*wrong, replace(unnamed, travel_hash=None), payment])
         cycle.put(payer.id, payment)
         cycle.wait(plan.pick(0, 0, 1))
         queued.append((payer.id, tx.PaymentCancel(id=payment.id or "")))
@@ -68,18 +70,18 @@ def queued_payments(cycle: Cycle) -> None:
     for sender, cancellation in plan.stream.sample(queued, 2):
         cycle.send(sender, cancellation)
     # The last payment is far above the balance, so it surely waits until it is cancelled.
-    late = tx.PaymentQueue(
+    unfunded = tx.PaymentQueue(
         id=plan.name("payment"),
         source=ring[0].cash,
         target=ring[1].cash,
         amount=cycle.cash(100 * unit),
     )
-    cycle.send(ring[0].id, replace(late, travel_hash=TRAVEL_HASH))
-    cycle.send(ring[0].id, tx.PaymentCancel(id=late.id or ""))
+    cycle.send(ring[0].id, replace(unfunded, travel_hash=TRAVEL_HASH))
+    cycle.send(ring[0].id, tx.PaymentCancel(id=unfunded.id or ""))
 
 
 def fails(cycle: Cycle) -> None:
-    """Plan a trade of genesis securities that is agreed before the buyer has the cash."""
+    """Plan a *settlement fail*: a trade of securities is agreed, but the buyer lacks the cash."""
     if lot := cycle.lot():
         matched_trade(cycle, lot)
 
@@ -92,8 +94,8 @@ def exchanges(cycle: Cycle) -> None:
     )
     amount = plan.stream.between(1, MAX_PAYMENT)
     cycle.fund(seller.cash, amount, currency)
-    # A trade needs a series, so the currency poses as one without rules.
-    cash = Series(
+    # The trade generators need a series to deliver, so wrap the currency in a dummy series.
+    dummy_series = Series(
         id=currency,
         instrument="bill",
         issue_date=cycle.today,
@@ -101,13 +103,13 @@ def exchanges(cycle: Cycle) -> None:
         denomination=1,
         issuer_account="",
     )
-    lot = Lot(replace(seller, securities=seller.cash), cash, amount)
+    lot = Lot(replace(seller, securities=seller.cash), dummy_series, amount)
     plan.pick(trade, matched_trade)(cycle, lot)
 
 
 def matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
-    """Plan a trade that a buyer without cash matches. It is cancelled, expires, or is funded on
-    business day ``day`` or later."""
+    """Plan a trade that the buyer agrees to although it has no cash. The cash arrives on business
+    day ``day`` or later. Some of these trades are cancelled or expire before that."""
     plan, deal = cycle.plan, Trade(cycle, lot)
     # The buyer pays from a new account that holds only one minor unit.
     buyer, payment = funded_account(cycle, deal.sides[1], 1), deal.terms.payment

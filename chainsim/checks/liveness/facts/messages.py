@@ -3,7 +3,8 @@
 The report on a stall (an overlong wait) shows this for protocols whose messages the checks can't
 read. The input is the validators' *steps*: tuples (time, node, event, effects). A message is
 *recent* if it was sent at or after ``recent_us``. Its *reactions* are the kinds of message that the
-receiver sent while handling it, such as a vote in reply to a proposal.
+receiver sent while handling it, such as a vote in reply to a proposal. ``working`` has the
+validators whose state the report describes.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from consensus.types import NodeId
 CONTENT_LENGTH: Final = 90
 """Maximum number of characters in the outline of a message's content."""
 LABELS: Final = ("epoch", "view", "sequence")
-"""The fields that the outline leaves out."""
+"""The message fields that the outline leaves out."""
 RARE: Final = 20
 """A reaction is left out if it follows fewer than one in ``RARE`` messages of a kind."""
 
@@ -44,7 +45,7 @@ class Flight:
     message: Message
     arrived_us: int | None = None
     reactions: set[str] = field(default_factory=set)
-    """The kinds that the receiver sent at once, or after the disk write that it then began."""
+    """The kinds that the receiver sent on arrival, or after a disk sync that the arrival began."""
 
 
 class Traffic:
@@ -56,8 +57,8 @@ class Traffic:
         self._kinds: Final[dict[str, list[Flight]]] = defaultdict(list)
         self._under_way: Final[dict[tuple[NodeId, bytes], list[Flight]]] = defaultdict(list)
         self._continued: Final[dict[tuple[NodeId, TimerKey], Flight | None]] = {}
-        """(node, timer key) -> the message whose handling goes on when that timer fires. Such
-        timers stand for a disk sync or for a node's message to itself."""
+        """(node, timer key) -> the message that the node is still handling. A disk sync and a
+        message to oneself are timers, so what is sent when they fire is a reaction to it too."""
         for step in steps:
             self._follow(step)
 
@@ -106,18 +107,18 @@ class Traffic:
         }
         for is_byzantine in (False, True):
             for kind, flights in self._kinds.items():
-                of_group = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
-                if recent := [sent for sent in of_group if sent.at_us >= self._recent_us]:
+                by_group = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
+                if recent := [sent for sent in by_group if sent.at_us >= self._recent_us]:
                     distinct = {(sent.to, sent.message.signing_bytes) for sent in recent}
                     is_repeated = len(recent) > 2 * len(distinct)
-                    # Not sending a kind is notable only if the others repeat it or answer with it.
-                    # A node may just have had no occasion to send any other kind.
+                    # List the nodes that don't send this kind only if it is routine: the others
+                    # repeat it, or answer with it. Otherwise they may have had no reason to.
                     is_routine = not is_byzantine and (is_repeated or kind in responses)
-                    answers_us = [sent.arrived_us or 0 for sent in of_group if sent.reactions]
-                    # These senders used the kind while blocks were still decided. If most
-                    # validators did and none got a reaction, the kind needs no answer.
+                    answers_us = [sent.arrived_us or 0 for sent in by_group if sent.reactions]
+                    # A kind needs no answer (it is one-way) if it never got one, although most
+                    # validators were already sending it while blocks were being decided.
                     early_senders = {
-                        sent.sender for sent in of_group if 0 < (sent.arrived_us or 0) < decided_us
+                        sent.sender for sent in by_group if 0 < (sent.arrived_us or 0) < decided_us
                     }
                     yield OngoingKind(
                         kind=kind,
@@ -130,7 +131,7 @@ class Traffic:
                         is_one_way=not answers_us and 2 * len(early_senders) > len(self._working),
                         is_repeated=is_repeated,
                         reactions=self._reactions(recent),
-                        lapsed=self._lapsed(of_group, recent) if is_routine else (),
+                        lapsed=self._lapsed(by_group, recent) if is_routine else (),
                         last=tuple(_last_of_each(recent)),
                     )
 
@@ -147,10 +148,10 @@ class Traffic:
     def _lapsed(
         self, flights: list[Flight], recent: list[Flight]
     ) -> tuple[tuple[NodeId, int | None], ...]:
-        """The nodes that have not recently sent this kind, each with the time when it last did.
+        """List the working nodes that have stopped sending a kind, each with when it last sent one.
 
-        The result is empty unless they are fewer than the senders. A kind's only receiver, such as
-        a leader, is not expected to send it.
+        The list is empty unless they are a minority, that is, fewer than the recent senders. A
+        kind's only receiver, such as a leader, is not expected to send it.
         """
         senders, receivers = _senders(recent), {sent.to for sent in recent}
         others = [node for node in self._working if node not in senders and {node} != receivers]
@@ -175,7 +176,8 @@ class Traffic:
         return (median_low(delays), max(delays)) if delays else None
 
     def carrying(self, tokens: set[str]) -> Iterator[tuple[str, Nodes, int]]:
-        """Yield (kind, senders, last time) of the messages that contain one of ``tokens``."""
+        """Yield (kind, senders, last time) for each kind of message that has carried one of
+        ``tokens``, the short strings that stand for batches of requests."""
         for kind, flights in self._kinds.items():
             carriers = [
                 sent

@@ -41,7 +41,7 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     ended: list[Item]
     """The latest items that settled, failed or were executed, the newest first."""
     recent_us: int
-    """The time from which ``ended`` is complete."""
+    """``ended`` has every item that ended since this time, but only some of the older ones."""
     held: list[Item]
     """The items that have waited longer than is normal: overdue ones first, then by size."""
     under_way: list[Item]
@@ -49,12 +49,12 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     parties: Mapping[NodeId, Party]
     day: Day
     currency: str
-    """The currency of ``parties`` and ``day``: that of all business, or else the home currency."""
+    """The currency of ``parties`` and ``day``: the only one in use, or else the home currency."""
     money: Settlements
     """The totals of all settlements so far. ``standing`` splits them by state."""
     standing: Standing
     is_late: bool
-    """Whether a settlement was late in a way that the verdict warns of."""
+    """Whether any settlement was late, and the run's final verdict would warn of that."""
     is_delayed: bool
     """Whether a settlement was on time, but slower than is normal."""
     extended_until_us: int | None
@@ -63,10 +63,11 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     steps: Mapping[int, RequestRow]
     """The requests of the planned transactions, by their position in the plan."""
     absent: Mapping[int, NodeId]
-    """Step -> the client that is down or cut off, and for which that step is held back."""
+    """Step -> the client whose absence (it is down or cut off) keeps the step from being sent."""
     candidates: frozenset[NodeId]
     """The nodes that have applied for the validator set, and follow the chain meanwhile."""
     books: Books
+    """The balances and other ledger state, as the money checks track them."""
     names: Mapping[str, str]
     subjects: Subjects
     """The units and terms of assets and sales, which descriptions of transactions need."""
@@ -77,12 +78,13 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
 
 
 class MarketReader:
-    """Follows the market of one execution of a run."""
+    """Reads a ``Market`` from a live run. A run that is rewound needs a new reader."""
 
     def __init__(self, run: LiveRun) -> None:
         simulation, info = run.simulation, run.model.info
         measurement = simulation.measurement
         self.source: Final = measurement.settlements, len(simulation.plan)
+        """Identifies the execution and plan that this reader follows, to tell when it is stale."""
         self._run: Final = run
         requests = measurement.requests(run.now_us)
         self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
@@ -104,16 +106,17 @@ class MarketReader:
         self._finished: Final[deque[Item]] = deque()
         self._market: Market | None = None
         self._place: tuple[int, ...] = ()
+        """The run's position when ``_market`` was read; it is read again once that changes."""
 
     def for_frame(self) -> Market:
-        """The market at present. If reading it is slow, the event loop draws fewer frames."""
+        """Returns the current state of the market, which is cached until the run advances."""
         place = (*self._run.place, self._run.result is not None)
         if self._market is None or self._place != place:
             self._market, self._place = self._read(), place
         return self._market
 
     def tables(self) -> Tables:
-        """The run's tables at present, without judging its finished payments again."""
+        """Returns the run's current result tables, reusing the rows of finished payments."""
         now_us, table = self._run.now_us, self.for_frame().table
         rows = [*self._table.finished, *table.rows]
         return Tables(
@@ -175,7 +178,8 @@ class MarketReader:
         result = self._run.result
         if result is None:
             return self._table.read(self._run.now_us)
-        # A run goes on after its figures are taken, so only the summary's table agrees with them.
+        # The run is over. The simulation may have gone on after its result was measured, so show
+        # the result's own table, which agrees with the summary.
         self._finished.clear()
         self._days.clear()
         tables = result.measures.tables

@@ -1,8 +1,9 @@
 """Generates single random faults for a search, with one function (a *drawer*) per fault kind.
 
 Each drawer returns the keyword arguments of a fault, usually without its timing. To explore a new
-kind, write its drawer and add it to ``DRAWERS``. ``draw.budget`` is the number of validators that
-may still become Byzantine. Probabilities and factors are in parts per million.
+kind, write its drawer and add it to ``DRAWERS``. Probabilities and factors are in parts per
+million. The argument ``draw`` has the random ``stream``, the ``cast`` (the validators, protocol
+and view-change time-out), and the ``budget``: how many more validators may become Byzantine.
 """
 
 from __future__ import annotations
@@ -29,6 +30,8 @@ def message_types(protocol: Declaration) -> tuple[str, ...]:
 def link_changes(protocol: Declaration) -> tuple[str, ...]:
     """Return the fields of a ``link`` fault that the protocol must withstand."""
     disorder = () if protocol.links == "ordered" else ("duplicate", "reorder")
+    # Corruption is left out if the protocol tolerates only crashes, or if chainsim can't read its
+    # messages (``opaque``).
     trusts_messages = protocol.opaque or protocol.fault_model == "crash"
     return ("loss", "latency", *disorder, *(() if trusts_messages else ("corrupt",)))
 
@@ -154,11 +157,12 @@ _WEIGHTS: Final = {
     "crash": 4,
     **dict.fromkeys(reconfiguration.DRAWERS, 1),
 }
-"""Relative frequencies of kinds (default 2). Faults that split quorums find the most bugs; a
-reconfiguration costs a dozen blocks."""
+"""Relative frequencies of kinds (default 2). Faults that split quorums find the most bugs, so they
+are frequent. Reconfigurations are rare, because each makes the run a dozen blocks longer."""
 
 COSTLY: Final = ("lost-fsync", "bit-rot")
-"""Kinds whose victim counts as Byzantine; if no more validators may, a crash is drawn instead."""
+"""Kinds that use up the budget, as their victim counts as Byzantine. Without any budget left, a
+crash is drawn instead."""
 
 NEED_CRASH: Final = ("slow-fsync", "lost-fsync", "torn-write", "bit-rot")
 """Kinds that matter most when the machine goes down, so a crash is often drawn with them."""
@@ -202,7 +206,7 @@ def _timed(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
     from_start = FAULTS[kind].ENDS_THEN
     if not from_start:
         fields["downtime" if kind == "restart" else "for_"] = draw.length_us()
-    # The trigger of a late start might never fire without the nodes that wait for it.
+    # A late start gets no trigger: the awaited event might need the very nodes that are not up yet.
     if not from_start and stream.chance(draw.model.triggered):
         fields["when"] = draw.trigger(fields)
     else:

@@ -27,9 +27,9 @@ from scenarios.support.rng import Stream
 DEPTH: Final = 4
 """Maximum bug depth d: the number of change points plus one."""
 MESSAGES: Final = 800
-"""Change points lie among this many messages."""
+"""Each change point is one of the first ``MESSAGES`` messages under the fault."""
 LENGTHS: Final = (4, 24)
-"""Minimum and maximum duration of the priority order, in time-outs."""
+"""Minimum and maximum duration of the fault ``priorities``, in view-change time-outs."""
 HALVINGS: Final = (1, 6)
 """Range of k, where the delay per priority rank is a time-out divided by 2**k."""
 OTHERS: Final = ("crash", "restart", "pause", "late-start", "power-loss")
@@ -41,6 +41,7 @@ MAX_OTHERS: Final = 2
 def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Add faults for probabilistic concurrency testing: message delays by validator priority, which
     changes up to three times, plus Byzantine validators and process faults."""
+    # Leave out the fault kinds that the scenario's protocol is not designed to withstand.
     stream, model = Stream(seed, "explore/pct"), admitted(model, swept(base, model))
     scenario = draw_environment(base, model, seed, stream)
     draw = Draw(stream, cast_of(scenario), model)

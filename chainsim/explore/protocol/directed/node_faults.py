@@ -1,14 +1,15 @@
-"""Restarts an honest node, or times it out early, where a *trial* on a copy shows that this may
-cause a fork.
+"""Restarts an honest node, or times it out early, at moments when that may cause a fork.
 
-A restart is useful if the node then makes a *statement* (sends a message with a new meaning) that
-it otherwise would not, because it has forgotten a vote or a lock. An early time-out is useful if
-the node still votes in the round that it has left. Correct nodes seldom do either, and a fault at a
-random moment mostly wastes the run.
+The search for forks uses this module. A fault at a random moment mostly wastes the run, so each
+fault is first tried on a copy of the node (a *trial*), and is applied only if it exposes a flaw:
 
-The *incumbent* is the value that is decided or leading, and a *rival* is any other. A *phase* is
-all messages of one kind in one round. Each ``_PERCENT`` constant is the probability of the event
-that its docstring describes.
+- After a restart, the node sends a vote that it would otherwise refuse: it has forgotten a lock or
+  an earlier vote.
+- After an early time-out, the node still votes in the round that it has left.
+
+A *statement* is the meaning of a message, such as "prepare A in round 2". The *incumbent* is the
+value that is decided or leading, and a *rival* is any other. A *phase* is all messages of one kind
+in one round. To *hold back* a message is to postpone its delivery.
 """
 
 from __future__ import annotations
@@ -25,17 +26,18 @@ from chainsim.users_protocols.protocol_run.process import Process
 from chainsim.users_protocols.protocol_run.trial import Trial, image_of
 
 RESTART_PERCENT: Final = 60
-"""A run looks for useful restarts. Not all do, since the trials cost as much as the run itself."""
+"""Chance that a run tries restarts. Not all runs do, as the trials double a run's cost."""
 EARLY_TIME_OUT_PERCENT: Final = 30
-"""A run looks for useful early time-outs. Few do, since that needs trials before most phases."""
+"""Chance that a run tries early time-outs. It is low, as they need trials before most phases."""
 SLOW_DISK_PERCENT: Final = 35
-"""A run with restarts delays syncs, which exposes a node that sends before its write is durable."""
+"""Chance that a run with restarts delays syncs, to catch a node that sends before it has synced."""
 UNTRIED_RESTART_PERCENT: Final = 25
-"""A run with restarts also restarts nodes without a trial; ``after_first_decision`` says why."""
+"""Chance that a run with restarts also restarts nodes untried; see ``after_first_decision``."""
 LATE_ANSWER_PERCENT: Final = 30
-"""An answer after a time-out, without a restart, is pursued. Many protocols rightly give some."""
+"""Chance to time out a node that still answers afterwards, even without a restart. It is low,
+because many correct protocols do answer some messages of a round that they have left."""
 MAX_TIMERS: Final = 4
-"""Maximum number of a node's timers that expire until one is a time-out. Polls may come first."""
+"""Maximum number of timers to expire for one time-out; heartbeats and polls may be due first."""
 MAX_BOOTS: Final = 6
 """Number of boots after which a node gets no more trials of restarts, so that the run moves on."""
 
@@ -51,10 +53,11 @@ class NodeFaults:
         self._seeks_restarts = False
         self._seeks_time_outs = False
         self._early_phase: Phase | None = None
-        """The one phase before which nodes time out. More would leave no node to decide."""
+        """The only phase before which nodes time out early. With several, no node would decide."""
         self._tried_stale: Final[set[Envelope]] = set()
+        """The held-back messages that ``_deliver_stale`` has tried already."""
         self._tried_time_outs: Final[set[str]] = set()
-        """The processes for which this partition has tried a restart before a time-out."""
+        """The processes that ``before_time_out`` has tried during the current network partition."""
 
     def begin(self, allowed: frozenset[str]) -> None:
         """Choose the faults that the rest of the run looks for, among the ``allowed`` moves."""
@@ -96,7 +99,8 @@ class NodeFaults:
             self._early_phase = phase_of(message)
 
     def before_time_out(self, process: Process) -> None:
-        """Restart a supporter of the decided value, if its view-change message then omits it."""
+        """Restart a node that voted for the decided value and is about to time out, if a trial
+        shows that its view-change message would then omit that value."""
         if not self._seeks_restarts or self._goal.first_decider is None or process.is_byzantine:
             return
         if process.name not in self._tried_time_outs:
@@ -105,8 +109,12 @@ class NodeFaults:
                 self._restart_before(process, [])
 
     def _deliver_stale(self, process: Process, coming: Message) -> None:
-        """Before a node gets a rival's message, restart it and deliver the incumbent's last
-        held-back phase, if it answers only after a restart. Its answers are held back in turn."""
+        """Try to make a node vote for the incumbent just before it gets ``coming``, for a rival.
+
+        The incumbent's messages that were held back from the node are stale by now. If the node
+        answers their last phase only after a restart, restart it and deliver them. Its answers are
+        then held back.
+        """
         driver, goal = self._driver, self._goal
         if goal.first_decider is not None or not goal.is_rival(driver.values_of(coming)):
             return
@@ -134,7 +142,7 @@ class NodeFaults:
             return True
         values = driver.values_of(message)
         for earlier in driver.statements_by[process.name]:
-            # Two sets of values conflict if neither extends the other.
+            # The values are bit sets. Two sets conflict if neither contains the other.
             if (
                 earlier.log_index == message.index
                 and earlier.values & ~values
@@ -200,7 +208,8 @@ class NodeFaults:
         driver.hold_back(start)
 
     def _answers(self, process: Process, trial: Trial, inbox: list[Envelope]) -> set[Statement]:
-        """The new statements of a copy after ``inbox``, or after a time-out if that is empty."""
+        """Give ``inbox`` to the copy ``trial``, or let it time out if ``inbox`` is empty. Return
+        the statements that it makes in response, and that the real node has not made yet."""
         driver = self._driver
         start = len(trial.sent)
         statements: set[Statement] = set()

@@ -1,7 +1,8 @@
 """Learns how a consensus protocol behaves, so that the search for forks needs no settings for it.
 
-Most is learnt from a *healthy run*, which has no faults. The *kernel* runs the nodes, a *token* is
-a client's request, and a *phase* is all messages of one kind in one round.
+The search must know, for example, which messages are votes and which timers are time-outs. It
+learns most of that from a *healthy run*, which has no faults. The *kernel* runs the nodes, a
+*token* is a client's request, and a *phase* is all messages of one kind in one round.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Final
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 
 MAX_PHASES: Final = 40
-"""Maximum number of phases until a healthy run decides. It ends the run of a stalled protocol."""
+"""Maximum number of phases in a healthy run, so that it ends even if the protocol never decides."""
 
 
 class ProtocolProfile:
@@ -24,20 +25,20 @@ class ProtocolProfile:
         self.decides = False
         """Whether a healthy run has decided."""
         self.allows_trials = False
-        """Whether a node could be copied at the end of the healthy run."""
+        """Whether nodes can be copied, so that the search can try out a fault on a copy first."""
         self.phases = MAX_PHASES
         """Number of phases from the first proposal of the healthy run to its decision."""
         self.rounds = 1
         """Number of rounds that the decision took; more than 1 in a chained protocol."""
         self.first_proposer = ""
         self.normal_case_kinds: frozenset[str] = frozenset()
-        """The kinds of message that supported a value in the healthy run."""
+        """The kinds of message that proposed or voted for a value in the healthy run."""
         self.view_change_kinds: Final[set[str]] = set()
         """The kinds that are sent at a time-out, except normal-case ones such as a nil vote."""
         self.deciding_kinds: Final[set[str]] = set()
         """The kinds of message that have made a node decide."""
         self.periodic_timers: Final[set[str]] = set()
-        """The timers that have started themselves again, and changed nothing."""
+        """The timers that were seen to expire and restart themselves without any other change."""
         self.time_out_timers: Final[set[str]] = set()
         """The timers that have made a node act."""
 
@@ -46,9 +47,12 @@ class ProtocolProfile:
         return timer in self.periodic_timers and timer not in self.time_out_timers
 
     def learn_gossip(self, kernel: Kernel) -> None:
-        """Set ``gossip_kinds``: the kinds of message that several freshly booted nodes send without
-        storing anything, when a periodic timer expires or they get a token. That excludes a
-        leader's proposal, which comes from one node only."""
+        """Find out which kinds of message are mere gossip, and store them in ``gossip_kinds``.
+
+        Each freshly booted node first has a timer expire, and then gets a token. A kind is gossip
+        if nodes send it in response without writing to disk. At least two nodes must do so, which
+        rules out the leader's proposal. Kinds that are already sent at boot don't count.
+        """
         at_boot = {message.kind for message in kernel.sent}
         senders: dict[str, set[str]] = defaultdict(set)
         for number, process in enumerate(kernel.honest, 1):

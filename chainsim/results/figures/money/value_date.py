@@ -23,8 +23,9 @@ from scenarios.values.money import NO_DECIMALS, Decimals
 def value_date(
     rows: Iterable[Movement], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
 ) -> ValueDate:
-    """Counts settlements as on time, late, refused or unsettled on their due day. One that is still
-    open counts as waiting if it was meant to settle by ``end_us``, and otherwise not at all."""
+    """Counts the settlements that were on time, late, refused or unsettled on their value date. An
+    open settlement counts as waiting if it was planned by ``end_us``, and else not at all.
+    ``tokens`` gives the decimal places of tokens, for showing amounts."""
     counts, payments = Counter[str](), []
     for row in rows:
         if row.outcome != "open" or _is_awaited(row, clock, end_us):
@@ -43,6 +44,7 @@ def value_date(
 
 
 def _is_awaited(row: Movement, clock: BusinessClock, end_us: int) -> bool:
+    """Whether an open row was requested, or planned for a time and day that the run reached."""
     if row.due.requested_us is not None:
         return True
     has_day = row.due.date is None or clock.start_of(row.due.date) is not None
@@ -50,7 +52,8 @@ def _is_awaited(row: Movement, clock: BusinessClock, end_us: int) -> bool:
 
 
 def cut_off_outcome(row: Movement) -> str | None:
-    """A payment's ``cut_off_outcome`` in the table of requests; None for other rows."""
+    """Returns a payment's outcome relative to the day's close (the cut-off), as the table of
+    requests shows it. Returns None for a row that is not a requested payment."""
     if row.due.requested_us is None:
         return None
     if row.outcome == "failed" and came_too_late(row):
@@ -83,4 +86,4 @@ def _cash(payments: Iterable[Movement]) -> dict[str, int]:
     sums = Counter[str]()
     for row in payments:
         sums[row.currency] += sum(filter(None, row.amounts.values()))
-    return dict(+sums)
+    return dict(+sums)  # ``+`` drops the currencies whose sum is zero

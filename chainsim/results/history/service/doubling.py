@@ -1,7 +1,10 @@
 """Finds the parts of outages in which validators only wait for time-outs that have doubled.
 
-A time-out doubles with each view that fails, so it can outlast the fault that made the views fail.
-The trace doesn't record a timer's length, but the protocol's rules and the expiries show it.
+A time-out doubles with each view that fails. After a long fault, validators may therefore sit out
+a long timer although the fault is over. The summary reports that time separately, and suggests a
+cap on the time-out. The trace doesn't record a timer's length, so it is inferred from the
+protocol's rules and from the times at which timers expired.
+
 A *blockage* is a period in which faults rule out any service, such as one without a quorum.
 """
 
@@ -24,7 +27,7 @@ from consensus.causes import cause_of
 from consensus.types import NodeId
 
 DEGRADING: Final = ("mangle", "link", "slow", "slow-fsync", "byzantine")
-"""The kinds of fault that may stop the service without a blockage to show it."""
+"""The kinds of fault that can make views fail although a quorum is up and connected."""
 
 
 class _Wait(NamedTuple):
@@ -53,7 +56,7 @@ class Doubling:
         ``_ordinary_us``."""
 
     def on_view(self, record: Reached) -> None:
-        """A validator leaves or enters a view, which restarts its timer."""
+        """Record that a validator leaves or enters a view: one wait ends, and the next begins."""
         node, at_us, protocol = record.node, record.at_us, self._context.protocol
         if protocol.opaque or node not in self._context.honest:
             return
@@ -67,28 +70,29 @@ class Doubling:
             self._ended.append(last._replace(until_us=min(last.until_us, at_us)))
         next_us = allowed.longest_at(at_us)
         if not protocol.rounds:
-            # A round's number gives its time-out, whereas PBFT's rules give only a bound.
+            # With rounds, the round's number determines the time-out. PBFT's rules give only an
+            # upper bound, so also use the last time-out, doubled if it expired.
             next_us = min(next_us, 2 * last.timeout_us if last.has_expired else last.timeout_us)
         self._running[node] = _Wait(at_us, at_us + next_us, next_us)
 
     def parts(self, periods: Sequence[Period]) -> Iterator[Period]:
-        """The parts of a run's periods that doubled time-outs explain, with that as the reason."""
+        """Yields the parts of ``periods`` that doubled time-outs explain, with that reason set."""
         blocked_until = {period.until_us for period in periods if period.rules_out_service}
         served_from = {period.from_us for period in periods if period.state not in OUTAGE_STATES}
         for could_serve, group in groupby(periods, _could_serve):
-            stop = list(group)
-            if could_serve and stop[-1].until_us - stop[0].from_us > self._ordinary_us:
-                yield from self._explained(stop, blocked_until, served_from)
+            stall = list(group)
+            if could_serve and stall[-1].until_us - stall[0].from_us > self._ordinary_us:
+                yield from self._explained(stall, blocked_until, served_from)
 
     def _explained(
-        self, stop: list[Period], blocked_until: Collection[int], served_from: Collection[int]
+        self, stall: list[Period], blocked_until: Collection[int], served_from: Collection[int]
     ) -> Iterator[Period]:
-        """Yields the parts of ``stop`` that doubled time-outs explain.
+        """Yields the parts of ``stall`` that doubled time-outs explain.
 
-        ``stop`` is a part of an outage throughout which a quorum could vote. ``blocked_until`` has
+        ``stall`` is a part of an outage throughout which a quorum could vote. ``blocked_until`` has
         the end times of blockages, and ``served_from`` the times at which service resumed.
         """
-        from_us, until_us = stop[0].from_us, stop[-1].until_us
+        from_us, until_us = stall[0].from_us, stall[-1].until_us
         waits = self._waits(from_us, until_us)
         expiries_us = [
             wait.until_us for wait in waits if wait.has_expired and wait.until_us <= until_us
@@ -99,20 +103,24 @@ class Doubling:
             for fault in faults
             if fault.until_us and from_us < fault.until_us < until_us
         ]
-        # ``back_us`` becomes the time from which the faults no longer explain the outage.
+        # Find ``back_us``, the time from which the faults no longer explain the outage. At first,
+        # that is the end of the preceding blockage, or else the first end of a fault.
         back_us = from_us if from_us in blocked_until else min(ends_us, default=NEVER_US)
-        # An earlier outage may have doubled the very first time-out of this one.
+        # If a long timer began at the very start, an earlier outage doubled it. All that exceeds an
+        # ordinary change of leader is then due to the doubling.
         ordinary_end_us = from_us + self._ordinary_us
         if any(wait.has_expired and wait.from_us <= ordinary_end_us for wait in waits):
             back_us = min(back_us, ordinary_end_us)
         for fault in faults:
-            # Views that fail under such a fault may fail because of it, unless service resumes.
+            # If views failed during a degrading fault, blame the fault until it ends. The exception
+            # is a fault that was still active when service resumed: it didn't prevent service.
             end_us = fault.until_us or NEVER_US
             is_suspect = end_us < until_us or until_us not in served_from
             has_failures = any(max(back_us, fault.from_us) < us < end_us for us in expiries_us)
             if fault.kind in DEGRADING and is_suspect and has_failures:
                 back_us = end_us
-        # A timer that merely runs while validators reconnect or catch up is not to blame.
+        # If service resumed long after the last expiry or end of a fault, validators were
+        # reconnecting or catching up in the meantime. Don't blame the timers for that time.
         last_us = max((*expiries_us, *ends_us), default=from_us)
         if until_us in served_from and until_us - last_us > self._ordinary_us:
             until_us = last_us
@@ -120,20 +128,23 @@ class Doubling:
         if not waits or until_us - back_us <= self._ordinary_us:
             return
         timed = Spans.merged((wait.from_us, wait.until_us) for wait in waits)
-        # The long timers must have run for at least half of the remaining time.
+        # Blame the long timers only if they ran for at least half of the time that is left.
         if 2 * timed.within(back_us, until_us) < until_us - back_us:
             return
-        if until_us in served_from:  # a validator that is ahead of the others has held nothing up
+        # Report the time-out that covered most of that time. If service resumed, prefer timers that
+        # expired, since nobody had to wait for the others.
+        if until_us in served_from:
             waits = [wait for wait in waits if wait.has_expired] or waits
         longest = max(
             waits, key=lambda wait: min(wait.until_us, until_us) - max(wait.from_us, back_us)
         )
-        for period in stop:
+        for period in stall:
             span = max(period.from_us, back_us), min(period.until_us, until_us)
             if span[0] < span[1]:
                 yield Period(period.state, *span, reason=self._reason(period, longest.timeout_us))
 
     def _waits(self, from_us: int, until_us: int) -> list[_Wait]:
+        """The waits with a doubled time-out that overlap the given time."""
         return [
             wait
             for wait in (*self._ended, *self._running.values())
@@ -143,10 +154,12 @@ class Doubling:
 
     def _reason(self, period: Period, timeout_us: int) -> Reason:
         conduct, reason = self._context.conduct, period.reason
-        if reason.kind not in ("rounds-apart", "next-round"):  # these say why a timer is needed
+        # These two reasons already say what the validators wait for, so they are kept.
+        if reason.kind not in ("rounds-apart", "next-round"):
             reason = Reason("doubled-timeout")
         cap = ""
-        # Validators that don't join a later round early may never meet under a cap.
+        # Suggest the setting that caps the time-out, unless validators don't follow f+1 peers into
+        # a later round. Such validators need growing time-outs to ever meet in one round.
         if conduct.joins_early and conduct.max_timeout_us is None:
             has_rounds = self._context.protocol.rounds
             cap = "consensus.qbft.max_round_timeout" if has_rounds else "consensus.max_view_timeout"

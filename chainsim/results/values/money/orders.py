@@ -1,9 +1,9 @@
 """The orders of authorities that stop settlements, and the value that escaped them.
 
-An order is a freeze, seizure, bar or pause, or a change of a licence, claim, key or limit. A
-payment *escapes* an order if it settles, although the order stops it in the same run without
-faults. That includes a payer who first changed custodian (the action ``move``). Holdings that only
-moved to another custodian are not counted, and the run says so.
+An order is a freeze, seizure, bar or pause, or a change of a licence, claim, key or limit. Faults
+can delay an order, so that a payment settles which the order would have stopped in the run without
+faults. That payment *escapes* the order. This also counts if the payer first changed custodian (the
+action ``move``), but the transfer to the new custodian is no escape by itself.
 """
 
 from __future__ import annotations
@@ -38,17 +38,17 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
 
 
 class Escape(msgspec.Struct, frozen=True):
-    """The rows in one asset that settled, although an order stops them without the faults."""
+    """The count and value of the settlements in one asset that escaped an order."""
 
     order: AuthorityOrder
     asset: str
     count: int
     value: int
     buyers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """For a restriction: the parties that got the series."""
+    """If the order restricts who may hold a series: the parties that got the series anyway."""
 
 
 def joint_order(orders: Iterable[AuthorityOrder]) -> AuthorityOrder:
-    """One value for orders of the same family, so that a summary doesn't grow with their number."""
+    """Merge orders of the same type and authority into one value, to keep a summary short."""
     first, *others = set(orders)
     return first.family if others else first

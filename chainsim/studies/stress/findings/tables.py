@@ -1,8 +1,11 @@
 """The tables of a stress test, which the terminal and the HTML page share.
 
-Each run takes one *target*, such as a city or a bank, down from some *start*. The tables show the
-worst runs, the worst start of each target, and the worst case under each of the other settings. A
-*figure* is a named measurement, such as ``value_failed``. A *screened* run is a quick estimate.
+Each run takes one *target*, such as a city or a bank, down at some *start* time. A test may also
+vary other settings, such as the number of validators. The ``Ranking`` sorts the runs by one
+*figure*, a named measurement such as ``value_failed``; a run does *harm* if that is above zero.
+The tables show the worst runs, the worst start for each target, and the worst case for each value
+of the other settings. A *screened* run is a quick estimate instead of a full simulation. A row's
+``point`` is its combination of settings.
 """
 
 from __future__ import annotations
@@ -53,7 +56,8 @@ class Grid(NamedTuple):
 
 
 class StressTables:
-    """The tables of one asset of a ranking. All count in one scale, which their titles state."""
+    """Builds the tables for one asset. They share one scale, such as millions, which their titles
+    state."""
 
     def __init__(self, ranking: Ranking, asset: str) -> None:
         self._ranking: Final = ranking
@@ -68,7 +72,8 @@ class StressTables:
         self._unit: Final = f", in {self._scale.label}" if ranking.is_money else ""
 
     def worst(self) -> Grid:
-        """The worst runs. Among several assets, only those that do harm in this one."""
+        """The table of the worst runs. If there are several assets, it omits the runs that do no
+        harm in this asset."""
         ranking = self._ranking
         rows = [row for row in self._rows if not ranking.assets[1:] or self._value(row)][:SHOWN]
         figures = self._figures(rows, self._names())
@@ -98,7 +103,8 @@ class StressTables:
         return [*names, "time_down"]
 
     def targets(self) -> Grid | None:
-        """The worst start for each target, if the runs differ in both and any does harm."""
+        """The table of the worst start for each target. None unless there are several targets and
+        several starts, and some run may do harm."""
         axes = Axes(self._ranking, self._asset)
         harmful = [
             target
@@ -126,7 +132,8 @@ class StressTables:
         )
 
     def alternatives(self) -> Grid | None:
-        """The worst outage for each value of the settings that vary besides target and start."""
+        """The table of the worst outage for each value of the settings other than target and
+        start. None if no such setting varies, or if neither target nor start does."""
         labelled = cases(self._ranking)
         groups: dict[str, list[RunRow]] = {case.alternative: [] for case in labelled.values()}
         for row in self._rows:
@@ -149,7 +156,8 @@ class StressTables:
         return self._worst_of_each(title, list(groups.values()), columns, notes)
 
     def _verdicts(self) -> Iterator[str]:
-        """Yield the verdicts on total harm. They cover all assets, so only the first has them."""
+        """Yield sentences that compare the total harm under each setting with that under the first.
+        They cover all assets at once, so only the table of the first asset shows them."""
         if self._asset != self._ranking.assets[0]:
             return
         settings = compare_settings(self._ranking)
@@ -159,7 +167,8 @@ class StressTables:
         yield from losses_without_outage(settings, money)
 
     def anyway(self) -> list[str]:
-        """Sentences on what fails or is late without any outage, unless the verdicts have them."""
+        """Return sentences on the value that fails or is late even without an outage. The list is
+        empty if the notes of the table ``alternatives`` already say that."""
         ranking, money = self._ranking, self._rows[0].money
         if settings := compare_settings(ranking):
             return [] if self.alternatives() else list(losses_without_outage(settings, money))
@@ -168,7 +177,8 @@ class StressTables:
         return [losses] if losses else []
 
     def _mildest(self, groups: dict[str, list[RunRow]]) -> Iterator[str]:
-        """Without money, yield a sentence on the settings whose worst case is certainly mildest."""
+        """Yield a sentence that names the setting with the mildest worst case. This is only for
+        rankings by a figure other than money, and only if all runs have exact results."""
         ranking = self._ranking
         if ranking.is_money or ranking.outage(ranking.rows[0]).day:
             return
@@ -188,8 +198,11 @@ class StressTables:
         """A table with the first, and so worst, run of each group."""
         ranking, rows = self._ranking, [runs[0] for runs in groups]
         shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
-        figures = self._figures(rows, [*shown, *[STILL_OPEN] * ranking.is_money])
-        # The harm of a fixed fault, or of the market itself, would make every run look harmful.
+        if ranking.is_money:
+            shown.append(STILL_OPEN)
+        figures = self._figures(rows, shown)
+        # Count harmful runs only if the harm is due to the outage. Losses that the market has
+        # anyway, or that a fault common to all runs causes, would make every run look harmful.
         if ranking.is_money and ranking.metric.needs_baseline and not ranking.fixed_faults:
             figures.append(("harmful runs", *map(self._harmful, groups)))
         return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
@@ -197,7 +210,8 @@ class StressTables:
     def _harmful(self, runs: Sequence[RunRow]) -> str:
         """A cell such as "3 of 8", with ">=" if further runs may be harmful."""
         count = sum(bool(self._value(row)) for row in runs)
-        return f"{'>=' * (count < sum(map(self._may_harm, runs)))}{count} of {len(runs)}"
+        prefix = ">=" if count < sum(map(self._may_harm, runs)) else ""
+        return f"{prefix}{count} of {len(runs)}"
 
     def _title(self) -> str:
         ranking = self._ranking
@@ -229,7 +243,7 @@ class StressTables:
                 continue
             columns.append((METRICS[name].label, *(self._cell(row, name) for row in rows)))
             if name == HELD_UP:
-                # The amount alone would make a hold-up of a minute look like one of a day.
+                # Also show how long the value was held up: a minute is not as bad as a day.
                 lengths = (row.money.settled_within(self._asset) for row in rows)
                 columns.append(("settled within", *lengths))
         return columns

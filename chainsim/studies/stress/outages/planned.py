@@ -1,8 +1,9 @@
 """One outage of a stress test as a value, and its conversion to and from a scenario's overrides.
 
-A ``Point`` is a tuple of ``PATH=VALUE`` overrides, such as ``faults[0].node=city:nairobi``. They
-choose the outage's *target* and *start*, the *day* whose business is tested, or a *remedy*, which
-is any other setting. A *selector* names a node, or all nodes of a city or an owner.
+A ``Point`` is a tuple of ``PATH=VALUE`` overrides, such as ``faults[0].node=city:nairobi``. Each
+override sets one of four things: the *target* that goes down, the outage's *start*, the *day* whose
+business is tested, or a *remedy*. Any other setting counts as a remedy, because users vary it to
+see whether it reduces the harm. A *selector* names a node, or all nodes of a city or an owner.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from scenarios.syntax.toml_writer import inline
 from scenarios.values.units import parse_duration, parse_start
 
 DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
-"""The settings that choose another sample of the market's business. They are no remedies."""
+"""Matches the paths of the overrides that choose the day, that is, another sample of business."""
 CITY: Final = "city:"
 
 Target = tuple[str, ...]
@@ -30,8 +31,8 @@ Target = tuple[str, ...]
 
 
 class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """The target, start and settings of one outage in a stress test. In a run of ``run --vary``,
-    a field is empty if the user varies nothing of its kind."""
+    """The target, start and settings of one outage in a stress test. If it was read from the
+    overrides of ``run --vary``, the fields that the user didn't vary are empty."""
 
     target: Target = ()
     starts: tuple[datetime | int, ...] = ()
@@ -61,8 +62,8 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def sites(self) -> Point:
-        """The override with which ``chainsim stress`` takes the target's standby sites down too.
-        These share their owner and their software with the first sites."""
+        """The override that takes the target's standby sites down too, or none. A failure of an
+        owner or of the software hits the standby sites as well, whereas a city's does not."""
         if self.is_software or any(selector.startswith(OWNER) for selector in self.target):
             return ("faults[0].sites=both",)
         return ()
@@ -73,7 +74,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         return self.remedy + self.day
 
     def point(self) -> Point:
-        """The overrides of an outage of ``chainsim stress``, which has one fault."""
+        """Return this outage as overrides for ``chainsim stress``, which varies a single fault."""
         (start,) = self.starts
         assert isinstance(start, datetime), "a stress test has real days"
         target = f"faults[0].node={as_value(self.target[0])}"
@@ -84,7 +85,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
 
 @lru_cache(MAX_GRID)
 def read_outage(point: Point) -> PlannedOutage:
-    """The outage that a user of ``run --vary`` has written as overrides."""
+    """Sort the overrides of one run of ``run --vary`` into target, start, day and remedy."""
     target: list[str] = []
     starts: list[datetime | int] = []
     day: list[str] = []

@@ -1,8 +1,8 @@
-"""Finds the costly starts that are missing from the outages of a stress test.
+"""Finds the worst start times for an outage that a stress test has not tried.
 
-Outages that start at regular intervals can step over the two worst moments of a day. Such a *gap*
-is named ``close`` if no outage ends exactly at the close of business, and ``bidding`` if none
-covers an auction's bidding. ``variants`` collects the gaps, so that the user can be told.
+A test that starts outages at regular intervals can miss the two worst moments of a day. Each is a
+kind of *gap*: ``close`` if no outage ends exactly at the close of business, and ``bidding`` if none
+covers the whole of an auction's bidding. The module ``variants`` reports the gaps to the user.
 """
 
 from __future__ import annotations
@@ -39,9 +39,10 @@ def untried_starts(scenario: Scenario, outages: Sequence[Fault]) -> dict[Gap, da
 def _ending_at_the_close(
     scenario: Scenario, length_us: int, tried_us: Set[int]
 ) -> Iterator[tuple[Gap, int]]:
-    """Yield the first start from which an outage ends at a close, unless such a start is tried."""
-    # A payment is late only if the outage lasts from its planned time to the close. So an outage
-    # that ends there can make payments late that neither an earlier nor a later one does.
+    """Yield the first start time at which an outage would end exactly at a close of business,
+    unless a tried outage does so on some day."""
+    # A payment is late only if the outage lasts from its planned time until the close. An earlier
+    # outage ends in time for it to settle, and a later one delays fewer payments.
     hours = hours_of(scenario)
     starts_us = [
         closes_us - length_us

@@ -1,11 +1,12 @@
-"""Estimates the cost of outages on the *fast path*, and checks it against the ordinary path.
+"""Estimates the cost of outages quickly, for markets with many queued payments.
 
-The ordinary path (``estimates``) makes a table row for each payment. A ``FastMarket`` only reports
-each payment's *fate*: its state and when it ended. A payment that an outage doesn't change then
-costs one comparison, and one that stays on time (*punctual*) is added to sums. Only the others get
-rows, which are compared with their *twins* in the *undisturbed* run, the one without faults.
+A stress test screens many outages. The ordinary way (``estimates``) builds a table row for every
+payment, which is slow. A ``FastMarket`` only reports each payment's *fate*: its state and when it
+ended. Payments that stay on time (*punctual*) are then merely summed up. Only the others get rows,
+which are compared with their *twins*: the same payments in the *undisturbed* run, without faults.
+``is_reproduced_by`` tests that both ways agree for a market.
 
-A payment's *position*, or ``step``, is its index in the plan.
+A payment's *position*, or ``step``, is its index in the plan of all transactions.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from scenarios.plan.order import body_of
 
 
 class FastEstimates:
-    """Compares fast markets with the undisturbed run of an ordinary one."""
+    """Computes an outage's cost by comparing a ``FastMarket`` with the undisturbed run."""
 
     def __init__(self, baseline: Undisturbed, payments: Mapping[int, PlannedPayment]) -> None:
         self._baseline: Final = baseline
@@ -64,14 +65,16 @@ class FastEstimates:
             for row in baseline.unchanged
             if row.kind == "payment" and row.plan.step not in self._on_time
         }
+        """The undisturbed rows of the payments that are late or unsettled even without faults."""
 
     def is_reproduced_by(self, market: FastMarket) -> bool:
         """Run a new fast market without faults, and return whether it agrees with the ordinary path
         in its states, times of settlement, net debits and money figures."""
         baseline = self._baseline
         peaks = []
+        # Landmarks are moments at which the ordinary run saved its state and its peak net debits.
         for landmark in baseline.landmarks:
-            checkpoint()
+            checkpoint()  # raises if time is up, or the work was cancelled
             market.run(landmark.at_us)
             if landmark.state is not None and state_of(market) != landmark.state:
                 return False
@@ -92,7 +95,8 @@ class FastEstimates:
         return self._money(market, Window(0, NEVER_US)) == expected
 
     def estimate(self, market: FastMarket, schedule: OutageSchedule) -> Money:
-        """The cost of ``schedule`` to a market that has run without faults until its start."""
+        """Apply the outage ``schedule`` to ``market``, which has run without faults up to the
+        outage's start, and return the resulting money figures."""
         return self._money(market, self._baseline.run_outage(market, schedule))
 
     def _money(self, market: FastMarket, window: Window) -> Money:
@@ -122,12 +126,15 @@ class FastEstimates:
     def _split_punctual(
         self, fates: Mapping[int, Fate], window: Window
     ) -> tuple[Punctual, set[int]]:
-        """The sums of the punctual payments, and the positions of those that need a new row."""
+        """Return the sums of the payments that are still punctual, and the positions of the other
+        payments, each of which needs a row."""
         punctual = self._punctual.copy()
         needs_row = set()
         for step, (state, at_us) in fates.items():
             if at_us is None and window.stop_us != NEVER_US:
-                continue  # the market has recovered, so it ends as it does without faults
+                # The simulation stopped early because the market had recovered. So a payment that
+                # had not ended by then ends as it does without faults.
+                continue
             if step not in self._on_time:
                 needs_row.add(step)
                 continue

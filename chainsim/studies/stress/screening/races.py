@@ -1,12 +1,14 @@
-"""Finds the runs in which business races with an authority's order, such as a freeze.
+"""Finds the runs in which a payment or trade races with an authority's order, such as a freeze.
 
-*Screening* estimates an outage's cost by running the market without a network, and can't judge such
-a race. After an outage, the clients' retries and the leader's pool decide whether a delayed order
-or the business that it stops comes first, and screening has neither. Once the backlog has cleared,
-the *steps* (planned transactions) are in sequence again, so a later order is no obstacle.
+A stress test first estimates an outage's cost by running the market without a network, which is
+called *screening*. Suppose that an outage delays both a freeze and a payment from the frozen
+account. Which comes first then depends on the clients' retries and on the leader's pool. Screening
+models neither, so such a run must be simulated in full. An order that is due only after the
+outage's backlog has cleared causes no race.
 
-In this module, *order* includes the lifting of one, and a vault's report of its stock. A step has a
-*place* if it is sent only after the earlier steps that it depends on; other steps are unordered.
+Here, *order* also covers the lifting of an order, and a vault's report of its stock. A *step* is a
+planned transaction. An *ordered* step is sent only after the earlier steps that it depends on,
+which its entry in ``setup.places`` names. An *unordered* step has no such entry.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ from scenarios.plan.order import body_of
 
 
 class Races:
-    """The orders of one market, as its run without faults shows them."""
+    """Tells whether a market's orders race with its business, based on its run without faults."""
 
     def __init__(self, setup: Simulation, requests: Requests, table: SettlementTable) -> None:
         self._setup: Final = setup
@@ -40,19 +42,21 @@ class Races:
         self._near_orders: Final = Spans.merged(
             (order.due_us - late_us, _end_us(order) + late_us) for order, _ in self._orders
         )
-        """The times at which a healthy network may put a step on either side of an order."""
-        self.without_outage: Final = bool(self._orders) and any(map(self._races, table.rows))
+        """The times so close to an order that, even without faults, a step may come before or after
+        it."""
+        self.without_outage: Final = bool(self._orders) and any(map(self._is_racing, table.rows))
         """Whether business races with an order even without faults, so no run can be screened."""
 
-    def _races(self, row: Movement) -> bool:
-        """Whether a settlement of the run without faults is near an order, and depends on one."""
+    def _is_racing(self, row: Movement) -> bool:
+        """Whether a settlement in the run without faults is close in time to an order, and an order
+        can change its outcome."""
         # A trade that was never agreed has no planned time, only that of its refusal.
         at_us = row.ended_us if row.plan.at_us is None else row.plan.at_us
         if at_us is None or at_us not in self._near_orders:
             return False
         for order, body in self._orders:
             if isinstance(body, tx.VaultReport):
-                # Without faults, a report stays in sequence with a step if both have a place.
+                # A report can race with a settlement in its series only if either is unordered.
                 steps = (step for step in (order.step, row.plan.step) if step is not None)
                 if row.series == body.series and not all(self._setup.places[n] for n in steps):
                     return True
@@ -61,8 +65,8 @@ class Races:
         return bool(row.blocked_by)
 
     def meets_order(self, start_us: int, schedule: OutageSchedule, market: Market) -> bool:
-        """Whether an order could fall into an outage or its backlog. ``market`` has followed the
-        outage's ``schedule`` from ``start_us`` until it recovered."""
+        """Whether an order could fall into the outage ``schedule``, or into the backlog after it.
+        ``market`` is the screening of that outage, from ``start_us`` until it has recovered."""
         if not self._near_orders.within(start_us, NEVER_US):
             return False
         # A dead validator can delay a step even while all clients are served.
@@ -77,13 +81,14 @@ class Races:
         # Screening accepts only loads that a network of half the speed could carry, so the backlog
         # may last twice as long. A real client may also have to wait for its next retransmission.
         margin_us = cleared_us - served_us + self._setup.context.client_retry_us
-        if schedule.doubled:  # a real halt may end one round later, which doubles its length
+        # Time-outs double, so a real halt that takes one more round to end is twice as long.
+        if schedule.doubled:
             margin_us += served_us - start_us
         return self._near_orders.within(start_us, cleared_us + margin_us) > 0
 
 
 def _orders(setup: Simulation, requests: Requests) -> Iterator[tuple[RequestRow, tx.Body]]:
-    """Yield the orders that some step doesn't wait for, each with its transaction's body."""
+    """Yield the orders that other steps may overtake, each with its transaction's body."""
     has_unordered_steps = not all(setup.places)
     lifting_types = set()
     for step, place in zip(requests.planned, setup.places, strict=True):
@@ -92,13 +97,14 @@ def _orders(setup: Simulation, requests: Requests) -> Iterator[tuple[RequestRow,
             continue
         restraint = tx.restraint_of(body)
         # A report without an amount only confirms what the ledger knows.
-        is_count = isinstance(body, tx.VaultReport) and body.amount is not None
+        reports_stock = isinstance(body, tx.VaultReport) and body.amount is not None
         # An order with ``order_groups`` is unannounced, so the other business doesn't wait for it.
         if restraint and (has_unordered_steps or (place and place.order_groups)):
-            # Limits on holders have no lifting of their own: a later order eases them.
+            # The step that lifts the order counts too. A limit on holders is lifted by a later
+            # order of the same type.
             lifting_types.add(restraint.lifted_by or step.type)
             yield step, body
-        elif is_count or step.type in lifting_types:
+        elif reports_stock or step.type in lifting_types:
             yield step, body
 
 

@@ -1,10 +1,11 @@
-"""Tells a failure from a planned transaction (a *step*) that was never meant to settle.
+"""Distinguishes real failures from planned transactions (*steps*) that were never meant to settle.
 
-The row of such a step in the table of settlements is *void*, and counts as no failure. Examples are
-a step with an ``expect_code``, a deliberate repeat, and a step that the run never reached.
+Examples are a step that expects a refusal (``expect_code``), a deliberate repeat of an earlier
+step, and a step that was due only after the end of the run. The row of such a step in the table of
+settlements is *void*, and doesn't count as a failure.
 
-Only the plan says which rows are void; nothing in the scenario's ``[expect]`` table does. An
-``expect_code`` hides no harm: a row that settles only without the faults has failed.
+Only the steps themselves decide this; the scenario's ``[expect]`` table doesn't. An ``expect_code``
+can't hide the harm of a fault: a step that settles only in the run without faults has failed.
 """
 
 from __future__ import annotations
@@ -27,12 +28,13 @@ Reference = tuple[str, str, bytes]
 
 
 def refusal_of(step: RequestRow) -> Ending | None:
-    """The refusal of a step that will never take effect, by the ledger or by its own client."""
+    """Return the ``Ending`` of a step that the ledger or its own client refused; else None."""
     if step.succeeded or step.code == OK or not (code := step.code or step.reason):
         return None
-    if step.reason == E_DEADLINE:  # Its verb was given up, so the ledger never saw it.
+    if step.reason == E_DEADLINE:  # Its scenario action timed out, so the ledger never saw it.
         return Ending("expired", at_us=step.refused_us)
-    if step.reason in (E_UNVERIFIED, E_FROZEN) and step.offered_us is None:  # It has no account.
+    # The step was never sent, because an account that it needs could not be opened.
+    if step.reason in (E_UNVERIFIED, E_FROZEN) and step.offered_us is None:
         return Ending("not-sent", at_us=step.refused_us)
     return refusal(code, step.executed_us or step.refused_us)
 
@@ -51,17 +53,20 @@ class Intentions:
         self._markets: Final = {
             n for n, workload in enumerate(scenario.workload) if isinstance(workload, Market)
         }
-        """The positions of the workloads that send slightly invalid transactions on purpose."""
+        """The indexes of the ``market`` workloads, which send invalid transactions on purpose."""
 
     def expected_refusal(self, step: RequestRow) -> str:
-        """The code with which a step that has not succeeded is meant to be refused; else empty."""
+        """Return the code with which an unsuccessful step was meant to be refused, or "" if it was
+        meant to succeed."""
         plan, code = step.plan, refused.code if (refused := refusal_of(step)) else ""
         if plan is None or step.succeeded:
             return ""
         if plan.expect_code not in ("", OK):
             return plan.expect_code
+        # A step without a result that repeats an earlier step's reference would have been refused.
         if not step.code and (key := _reference(step)) and self._first_uses[key] is not step:
             return REPEAT
+        # The ledger's refusal of a ``market`` step counts as intended, unless it came too late.
         if plan.workload in self._markets and code not in TOO_LATE:
             return step.code and code
         return code if code == REPEAT else ""
