@@ -2,8 +2,9 @@
 
 A node reads no clock, socket or file, so all that it learns arrives as an event, with the local
 time in microseconds. That is why a run can be repeated exactly. The node answers with ``effects``.
-Some events come from the validator, which owns the ledger, to its replica, which only orders
-batches.
+
+A validator has two layers: the *replica* orders batches by consensus, and the code around it
+executes them on the ledger. That code reports back with the events ``Installed`` and ``Executed``.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ class Event(msgspec.Struct, frozen=True):
 class Boot(Event, frozen=True):
     """The node starts, with the vote log records and blocks from its disk, oldest first.
 
-    For a replica, ``base`` is the stable state that the blocks follow (None: genesis), and
-    ``epochs`` are the final checkpoints of the epochs before it.
+    For a replica, ``base`` is the stable checkpoint after which ``blocks`` begin (None: genesis).
+    ``epochs`` has the last checkpoint of each earlier epoch (a period with one validator set).
     """
 
     log: tuple[Any, ...] = ()
@@ -44,20 +45,22 @@ class Receive(Event, frozen=True):
 
 
 class TimerFired(Event, frozen=True):
-    """The timer ``key`` expired (a cancelled or re-armed one never reports)."""
+    """The timer ``key`` expired. There is no event for a deadline that was cancelled or
+    replaced."""
 
     key: TimerKey
 
 
 class LinkChanged(Event, frozen=True):
-    """The connection to ``peer`` was established (``up``) or reset; on ordered links only."""
+    """The connection to ``peer`` was established (``up``) or reset. Only TCP-like links, which
+    deliver in order, report this."""
 
     peer: NodeId
     up: bool
 
 
 class LeaveView(Event, frozen=True):
-    """The replica's host calls for the later view ``view``, without waiting for a time-out.
+    """The host asks the replica to change to the later ``view`` without waiting for a time-out.
 
     That is always safe, since a timer may expire at any moment. Only a protocol that declares
     ``leaves_on_request`` gets this event.
@@ -70,7 +73,7 @@ class Submit(Event, frozen=True):
     """Asks a client to submit ``operation``, countersigned by the parties ``cosigners``.
 
     ``ticket`` numbers the caller's submissions consecutively from 1; 0 means unnumbered.
-    ``via`` is the entry node of this request, if it has one of its own.
+    ``via``, if set, is the only node to which the client sends this request.
     """
 
     operation: bytes
@@ -88,7 +91,7 @@ class Installed(Event, frozen=True):
 class Executed(Event, frozen=True):
     """Tells a replica that its validator has executed a block (answers ``Deliver``).
 
-    ``state`` is what a CHECKPOINT would vouch for after it (rule 9).
+    ``state`` describes the ledger after the block, in the form that a CHECKPOINT message signs.
     """
 
     state: CheckpointState

@@ -54,7 +54,7 @@ __all__ = [
 class RequestPool(Protocol):
     """Requests that wait to be ordered; owned by the validator and used by its protocol.
 
-    ``add`` refuses duplicates, stale numbers and what exceeds the caps. Fair among clients.
+    A limit applies to its size, and selection is fair among clients.
     """
 
     def add(self, request: Request) -> bool:
@@ -79,7 +79,8 @@ class RequestPool(Protocol):
         ...
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
-        """Return each client's oldest unselected request, and others up to ``limit`` in all."""
+        """Return the oldest unselected request of each client, then further ones up to
+        ``limit``."""
         ...
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
@@ -166,10 +167,10 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     next_signer: Signer | None = None
     """The key to rotate to, used once the committee lists it (rule 27)."""
     observers: Set[NodeId] = frozenset()
-    """Nodes outside the committee that may ask what was decided (rule 29). A test with ``in`` tells
-    who may ask now. Iterating also yields the future validators that the scenario plans."""
+    """Nodes outside the committee that may ask what was decided (rule 29). ``in`` is true only for
+    those that may ask now, but iteration also yields the future validators of the scenario."""
     later_signers: tuple[Signer, ...] = ()
-    """Keys added while ``next_signer`` was still pending. Any one rotation may be rejected."""
+    """Keys for further rotations after ``next_signer``. All are kept, as any rotation may fail."""
     directory: tuple[NodeId, ...] = ()
     """All nodes that keep the ledger, members or not; queried when the known committee is silent.
     An entry is an address and confers no trust (rule 29)."""

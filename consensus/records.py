@@ -1,8 +1,8 @@
 """The records of the *vote log*, the file from which a replica learns its promises after a crash.
 
-Each record is persisted before the message that depends on it is sent (rule 23). A replica's own
-PREPAREs and COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate imply them,
-and signing them again gives the same statement.
+Each record is persisted before the message that depends on it is sent. A replica's own PREPAREs and
+COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate imply them, and signing
+them again gives the same statement. Rule numbers refer to consensus/pbft/README.md.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
-"""Repairs the disk of a validator that ran an earlier release while the ledger's rules were
-upgraded.
+"""Repairs the disk of a validator whose software was too old for an upgrade of the ledger's rules.
 
-Releases up to 0.4.0 refuse an upgrade that they don't know as malformed, and go on under the old
-rules. The order of their batches is still right, because votes cover batches and not results. So
-the validator executes its stored batches again, replaces the blocks, and corrects its vote log.
+Releases of chainsim up to 0.4.0 refuse an unknown upgrade as malformed, and go on under the old
+rules, so their blocks have wrong results. The order of their batches is still right, because votes
+cover batches and not results. When the validator boots with newer software, it therefore executes
+its stored batches again, replaces the blocks, and corrects its *vote log* (what it has signed).
 
-A node that missed an upgrade logs ``blocks-repaired``. It may also be *muted*: it stopped voting
-when its state differed from a checkpoint. It then votes again (``voting-resumed``), provided that
-its ``trace/`` folder shows that an earlier release muted it.
+The validator may also have been *muted*: it stopped voting when its state differed from a quorum's
+checkpoint. It votes again after the repair, but only if an earlier release had muted it.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ class Repair:
         self.changed: Final[list[tuple[Receipt, Receipt]]] = []
         """The stored and the right receipt of each request whose result code has changed."""
         self.votes_again = False
-        """Whether the validator had stopped voting because its state diverged (PBFT rule 11)."""
+        """Whether the repair has lifted the muting."""
 
     def replace(self, stored: Block, block: Block) -> None:
         """Record that ``block`` takes the place of ``stored``."""
@@ -49,15 +48,14 @@ class Repair:
     def corrected(
         self, log: Sequence[Any], blocks: Sequence[ExecutedBlock[Any]]
     ) -> tuple[Any, ...]:
-        """The vote log of an upgraded chain, without the records that would block the validator.
-
-        A muted validator has seen a quorum for the right state. Otherwise more than f validators
-        may have signed a wrong one, and no checkpoint becomes stable until they sign again. That
-        contradicts their earlier CHECKPOINTs, but never a vote on the order of batches.
-        """
+        """Return the vote log without the records that would keep the repaired validator stuck."""
+        # A muted validator has seen a quorum sign the right state, so only the muting must go.
         if any(isinstance(record, MutedRecord) for record in log):
             self.votes_again = self._is_muted_by_earlier_release
             return tuple(r for r in log if not (self.votes_again and isinstance(r, MutedRecord)))
+        # Otherwise, more than f validators may have signed the wrong state, and no checkpoint can
+        # become stable until they sign the right one. So forget the wrong CHECKPOINTs. Signing
+        # again contradicts them, but never a vote on the order of batches.
         right_states = {block.sequence: block.state for block in blocks}
 
         def is_wrong(vote: Checkpoint) -> bool:

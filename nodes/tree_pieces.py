@@ -1,9 +1,10 @@
-"""Splits a state tree into pieces for a lagging validator, which reassembles it (PBFT rule 22).
+"""Splits the ledger's state into pieces for a lagging validator, and reassembles it there.
 
-A piece is a subtree, named by the hexadecimal prefix that the paths of its keys share. It contains
-all its leaves if they fit ``piece_bytes``, else only its children's hashes, and the children are
-then fetched in turn. The root determines every piece's hash, so each piece is verified on its own,
-and subtrees that exist locally are not fetched.
+The state is a Merkle tree in which each branch has up to 16 children, so the path of a key is a
+string of hexadecimal digits. A *piece* is the subtree at a prefix of such paths. It contains all
+its leaves if they fit ``piece_bytes``. Otherwise it contains only its children's hashes, and the
+children are then fetched in turn. The root determines every piece's hash, so each piece is verified
+on its own, and subtrees that exist locally are not fetched.
 """
 
 from __future__ import annotations
@@ -42,6 +43,7 @@ class Piece(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
 
     leaves: tuple[tuple[bytes, bytes], ...] = ()
     bitmap: int = 0
+    """Bit i is set if the branch has a child for the hexadecimal digit i."""
     children: tuple[Digest, ...] = ()
 
 

@@ -2,6 +2,11 @@
 
 Each operation takes effect at once and uses one microsecond of virtual time, so operations happen
 in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance time.
+
+Each operation is also added to a scenario (the *recording*), so that a failed test can be saved and
+run again. If the running simulation can't take an addition, it is rebuilt from the recording and
+replayed to the present. This file has the operations that send transactions and judge the run. Base
+classes add those for time, faults and messages. A *verb* is a party's action, such as ``pay``.
 """
 
 from __future__ import annotations
@@ -66,7 +71,7 @@ _GROUPS: Final = {
     "checks": ("always", "check", "reproduces", "result"),
     "state": dir(Readings),
 }
-"""The groups in which an error lists the attributes of a cluster."""
+"""The cluster's methods by topic, as listed in the error for a misspelt attribute."""
 
 
 class ClusterFailure(AssertionError):
@@ -104,7 +109,7 @@ class Cluster(MessageRules):
         self.failed_invariants = []
         """The names of the predicates of ``always`` that have failed."""
         self._failures_of_invariants: Final[list[str]] = []
-        """Each of those names with its time, as the saved scenario records them."""
+        """A text "NAME at TIME" for each failed predicate, which goes into the saved scenario."""
         self._invariants = []
         self._lost_pools = set()
         self._predicates = Predicates()
@@ -121,8 +126,8 @@ class Cluster(MessageRules):
             self._not_reached,
         )
         self._sessions: Final[dict[str, PartySession]] = {}
-        used_clusters.note(self)
-        black_box.keep(self._recording, 0)
+        used_clusters.note(self)  # so that the cluster is examined when the test ends
+        black_box.keep(self._recording, 0)  # a log that survives a crash of the test process
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
@@ -152,7 +157,7 @@ class Cluster(MessageRules):
             self._labels.sent[ticket] = label, order
 
     def _entry_node(self, via: str | None) -> str:
-        """The id of the node that ``via`` names now; empty for None. Raises ``WrongUse``."""
+        """Resolve ``via`` to a node's id, or to "" if it is None. Raises ``WrongUse``."""
         if via is None:
             return ""
         if not isinstance(via, str):
@@ -187,6 +192,7 @@ class Cluster(MessageRules):
     def _add_step(
         self, party: str, sent: Transaction, cosigners: tuple[str, ...], via: str
     ) -> Ticket:
+        """Record a transaction, and run the microsecond in which it is sent."""
         self._check_not_attackers({party})
         at_us = self._stepper.now_us + 1
         if not self._recording.add_step(at_us, party, sent, cosigners, via):
@@ -253,6 +259,7 @@ class Cluster(MessageRules):
             self._predicates.raise_error()
 
     def _breaks_invariant(self, now_us: int) -> bool:
+        """Evaluate the ``always`` predicates after an event. True tells the simulation to stop."""
         if not self.has_ended:  # the saved scenario must keep its duration
             self._stepper.now_us = now_us
         return self._predicates.ends_run(self._check_invariants)
@@ -262,7 +269,8 @@ class Cluster(MessageRules):
             try:
                 self._check_invariant(predicate)
             except BaseException as error:
-                # ``pytest.fail`` raises no ``Exception``. A ``KeyError`` is only a bug of the test.
+                # Count only deliberate failures: ours, and ``pytest.fail``, whose exception is no
+                # ``Exception``. An error such as a ``KeyError`` is a bug in the predicate.
                 if isinstance(error, CheckFailed) or not isinstance(error, Exception):
                     name, when = name_of(predicate), self._moment()
                     self.failed_invariants.append(name)
@@ -278,6 +286,7 @@ class Cluster(MessageRules):
             raise self._violated(predicate, f"it returned {answer!r}")
 
     def _violated(self, predicate: Callable[[Cluster], object], reason: str) -> CheckFailed:
+        """Drop a failed predicate, and return the error to raise."""
         self._invariants.remove(predicate)
         failure = f"always: {name_of(predicate)} failed at {self._moment()}: {reason}"
         return CheckFailed(f"{failure}\n{verdict.standing(self._simulation.world)}", self)
@@ -323,18 +332,19 @@ class Cluster(MessageRules):
                 check for check in result.checks if is_named(name, check.name, check.kind)
             )
         with as_wrong_use():
-            found = (
+            errors = (
                 named_complaints(result, base, names) if names else complaints(result, base.expect)
             )
         self.unmet_limits = unmet_limits(result, base, names)
-        if found:
-            raise CheckFailed(verdict.failure(result, found, base), self)
+        if errors:
+            raise CheckFailed(verdict.failure(result, errors, base), self)
         verdict.warn_of_advice(result, names)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
         if not names:
             warn_if_missed(result.expectations)
         if self._simulation.measurement.is_played:
-            return result  # the check at the end of an async test is not the test's own claim
+            # An async test ends with an automatic check, which should not warn of an idle test.
+            return result
         if not (names or result.chain or base.expect.liveness == "stalls"):
             warn_untested(
                 "check() passes, but no block was decided: submit a request and settle() "
@@ -344,16 +354,18 @@ class Cluster(MessageRules):
         return result
 
     def _overlooked(self) -> list[Oversight]:
+        """Return reasons why a passing test may have proved nothing, such as a violation that it
+        never looked at, or a fault without effect. They become warnings when the test ends."""
         oversights, simulation = self._oversights, self._simulation
         if self._stepper.has_raised:
             return []  # the test has caught that error, and the run is in no state to be judged
         try:
-            found = [*oversights.unseen_violations(simulation), *oversights.idle_faults(simulation)]
+            flaws = [*oversights.unseen_violations(simulation), *oversights.idle_faults(simulation)]
         except Exception as error:  # a user's check or protocol must not fail the test here
-            found = [(oversights.created, f"this cluster couldn't be judged: {error!r}")]
+            flaws = [(oversights.created, f"this cluster couldn't be judged: {error!r}")]
         if self._invariants and self._stepper.now_us < 0:
-            found.append((oversights.created, "always was never evaluated: let this cluster run"))
-        return [*found, *self._faults_left_by_cancellation()]
+            flaws.append((oversights.created, "always was never evaluated: let this cluster run"))
+        return [*flaws, *self._faults_left_by_cancellation()]
 
     # -- saving -----------------------------------------------------------------------
 

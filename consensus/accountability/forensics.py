@@ -60,8 +60,8 @@ class Forensics(msgspec.Struct, frozen=True):
     """A protocol's hooks for collecting history and attributing forks."""
 
     recall: Callable[[Any, str, View, Sequence], Any]
-    """Extracts history from a replica at a milestone (event, view, sequence): a decision's
-    ``Certificate``, a record for ``blame``, or None."""
+    """Called with (replica, event name, view, sequence) whenever a replica makes progress. Returns
+    what to log: a decision's ``Certificate``, a record for ``blame``, or None."""
     blame: Callable[[Iterable[Any]], Blame]
     """Builds the function that attributes forks, from all honest validators' records."""
 
@@ -107,9 +107,9 @@ def _decisions(logs: tuple[Log, ...]) -> list[Decision]:
     """All decisions, in order of epoch, sequence, view and digest."""
     known: dict[tuple[int, Sequence, View, Digest], dict[NodeId, Vote]] = {}
     for log in logs:
-        for made in log.decisions:
-            votes = known.setdefault((made.epoch, made.sequence, made.view, made.digest), {})
-            for vote in made.votes:
+        for proof in log.decisions:
+            votes = known.setdefault((proof.epoch, proof.sequence, proof.view, proof.digest), {})
+            for vote in proof.votes:
                 votes.setdefault(vote.sender, vote)
     return [
         Decision(epoch=epoch, view=view, sequence=sequence, digest=digest, votes=votes)

@@ -1,14 +1,16 @@
-"""State transfer: fetching a stable state instead of executing the blocks before it (rule 22).
+"""State transfer: a replica that is far behind fetches a stable state instead of executing blocks.
 
-Old blocks are pruned, so a replica that lags by more than a window can't count on getting them. f+1
-matching CHECKPOINTs include an honest one, and so show that a later state exists. A quorum of them
-shows that it is stable. The replica fetches that state, its *target*, in pieces from several
-members at once. The ``StateStore`` checks each piece against the signed digest, so no member need
-be trusted; one that sent a wrong piece isn't asked again. Once all pieces and the quorum are there,
-the validator installs the state in one step. Meanwhile this replica votes on nothing.
+Old blocks are pruned, so a replica that lags by more than a window can't count on getting them. It
+learns that a later state exists from f+1 matching CHECKPOINTs, of which one must be honest. That
+state becomes its *target*, and it fetches it in pieces from several members (*sources*) at once.
+The ``StateStore`` checks each piece against the signed digest, so no member need be trusted. The
+state is installed once all pieces have arrived, and a quorum of CHECKPOINTs proves it stable.
+Meanwhile this replica votes on nothing. This is rule 22 of consensus/pbft/README.md.
 
 The chain grows during the transfer. So the sources retain the target and the blocks after it
 (``leases``), and the replica executes these blocks once it has the state (``backlog``).
+
+A replica also fetches a state if its own is *suspect*: it differs from one that a quorum signed.
 """
 
 from __future__ import annotations
@@ -41,7 +43,8 @@ MAX_PATH: Final = 128
 ANSWERS_PER_INTERVAL: Final = 1024
 """Maximum pieces sent to one requester per half status interval."""
 MANIFEST: Final = ""
-"""The piece path that denotes the ``CheckpointState``."""
+"""The path of the first piece to fetch: the ``CheckpointState``, against whose hashes the other
+pieces are checked."""
 
 
 class Target(msgspec.Struct, frozen=True):
@@ -70,6 +73,8 @@ class StateTransfer:
         """Fetches the blocks after the installed state, until the replica has reached the tip."""
         self._newest: Sequence = 0
         """The highest checkpoint that peers have attested."""
+        # Progress of this transfer: its start, the changes of target, the pieces received, and how
+        # many of those have been reported in the trace.
         self._started_us = self._restarts = self._pieces = self._announced = 0
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
 
@@ -99,6 +104,7 @@ class StateTransfer:
         """Fetch the checkpoint state that peers attest, if executing blocks cannot reach it."""
         self._newest = max(self._newest, sequence)
         if self.backlog is not None and not self.core.suspect:
+            # A state was just installed, and the backlog will fetch the blocks up to the new one.
             self.due = True
             return
         if not self.is_far(sequence):
@@ -134,19 +140,19 @@ class StateTransfer:
         if target.state is not None and core.store is not None:
             core.store.aim(target.state)
 
-    def _learn(self, found: Target) -> None:
+    def _learn(self, offered: Target) -> None:
         """Add a newly received proof or state summary to the state that is being fetched."""
         assert self.target is not None
         known = self.target.state
         self.target = Target(
-            found.sequence,
-            found.digest,
-            self.target.proof or found.proof,
-            known or found.state,
+            offered.sequence,
+            offered.digest,
+            self.target.proof or offered.proof,
+            known or offered.state,
         )
-        if known is None and found.state is not None and self.core.store is not None:
+        if known is None and offered.state is not None and self.core.store is not None:
             self.sources.close(MANIFEST)
-            self.core.store.aim(found.state)
+            self.core.store.aim(offered.state)
         self.due = True
 
     # -- fetching -----------------------------------------------------------------------
@@ -171,7 +177,8 @@ class StateTransfer:
             core.out.append(Install(certified, epochs))
 
     def _ask_missing(self, target: Target) -> None:
-        """Request the missing pieces; switch to a newer state if all or f+1 members lack them."""
+        """Request the missing pieces. Switch to the fallback target instead if f+1 members no
+        longer have the current one, or no member is left to ask."""
         sources, later = self.sources, self._later
         is_gone = len(sources.without) >= self.core.configurations.newest.weak_quorum
         if later is not None and (is_gone or not sources.able):
@@ -223,6 +230,7 @@ class StateTransfer:
         return True
 
     def _refuse(self, message: State) -> None:
+        """Stop asking the member that signed a wrong piece, and report it."""
         self.sources.refused[message.sender] = None
         cause = f'{message.sender} sent a wrong piece "{message.path}"'
         self.core.milestone("state-piece-refused", self.core.view, message.sequence, cause=cause)
@@ -251,7 +259,8 @@ class StateTransfer:
         self.due = True
 
     def _review(self, target: Target) -> None:
-        """Fetch a newer state instead if no member serves ``target``, or it isn't proven stable."""
+        """Switch to the fallback target if ``target`` has too few sources, has stalled, or lacks
+        the proof of stability that the fallback has."""
         core, sources, later = self.core, self.sources, self._later
         if self._pieces > self._announced:
             self._announced = self._pieces
@@ -260,7 +269,8 @@ class StateTransfer:
         has_few_sources = len(sources.able) < core.configurations.newest.weak_quorum
         if not sources.able:
             sources.clear()  # no source is left: try all of them again
-        # The wait grows with each restart, until it exceeds the round trip.
+        # `quiet` counts the timer periods without an answer. Allow one more after each change of
+        # target, so that a slow network is eventually given enough time.
         is_stalled = sources.quiet > 1 + self._restarts
         if later is not None and (
             has_few_sources or is_stalled or (later.proof and not target.proof)
@@ -315,7 +325,7 @@ class StateTransfer:
         core = self.core
         if core.store is None or len(message.path) > MAX_PATH or not self._may_answer(message):
             return
-        if message.path == LATER_EPOCHS:
+        if message.path == LATER_EPOCHS:  # the peer asks for proof of the later validator sets
             epoch = core.configurations.at(message.sequence + 1).epoch
             core.membership.prove(message.sender, epoch)
             return
@@ -340,6 +350,7 @@ class StateTransfer:
             core.out.append(SupplyBlocks(message.sender, int(height), int(height)))
 
     def _may_answer(self, message: FetchState) -> bool:
+        """Whether the requester may ask, has not just asked the same, and is within its quota."""
         core = self.core
         what = (0 if asks_for_blocks(message.path) else message.sequence, message.path)
         return core.membership.may_ask(message) and self._answers.allow(

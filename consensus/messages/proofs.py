@@ -1,7 +1,11 @@
-"""Light observers' queries and the responses: headers, receipts and balances (PBFT rule 29).
+"""Light observers' queries and the responses: headers, receipts and balances.
 
 A *light observer* keeps no ledger. It asks validators for single facts, each with a Merkle proof
-that leads to a block header, and from there to a checkpoint that a quorum has signed.
+that leads to a block header, and from there to a checkpoint that a quorum has signed. "Rule 29" of
+consensus/pbft/README.md describes the exchange.
+
+As in every ``Message``, ``body`` returns the fields that the signature covers, and ``slot`` the
+view and sequence that the message is about. These messages belong to no view, so theirs is 0.
 """
 
 from __future__ import annotations
@@ -82,8 +86,10 @@ class ReceiptEvidence(msgspec.Struct, frozen=True, dict=True):
     height: Sequence
     receipt: bytes
     leaf: int
+    """The receipt's index among the ``size`` leaves of the block's tree of receipts."""
     size: int
     path: tuple[Digest, ...]
+    """The sibling hashes between that leaf and the root."""
     request: Request | None = None
     transactions: int = 0
     """Size of the tree of transactions; the request's place in it is ``leaf``."""

@@ -2,7 +2,8 @@
 
 An accusation (``Misbehaviour``) consists of signed messages, so a third party can check it. Each
 verifier returns ``yes`` if they prove the accused guilty, else ``no``, with the reason. As in the
-paper, V is the list of VIEW-CHANGEs that a NEW-VIEW names, and O the proposals that it repeats.
+PBFT paper, V is the list of VIEW-CHANGEs that a NEW-VIEW names, and O the proposals that it
+repeats. Rule numbers refer to README.md.
 """
 
 from __future__ import annotations
@@ -27,25 +28,25 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.new_view import new_view_is_well_formed, select, view_change_is_valid
 
 
-def _bogus_new_view(what: Misbehaviour, rules: Rules) -> Verdict:
+def _bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
     """Judge the claim that a NEW-VIEW does not follow from the VIEW-CHANGEs that it names."""
     # An accusation has two messages. This kind needs only one, and gives it twice.
-    message = what.first
-    if not isinstance(message, NewView) or what.second != message:
+    message = charge.first
+    if not isinstance(message, NewView) or charge.second != message:
         return no("one NEW-VIEW is wanted, twice")
     if rules.committee.primary(message.view) != message.sender:
         return no(f"{message.sender} is not the primary of view {message.view}: nobody heeds it")
     refused = unsigned((message,), rules)
     if refused:
         return refused
-    started = f"{what.culprit} started view {message.view} with a NEW-VIEW that"
+    started = f"{charge.culprit} started view {message.view} with a NEW-VIEW that"
     if not new_view_is_well_formed(message, rules.committee, rules.window, rules.authentic):
         return yes(
             f"{started} does not name a quorum of {rules.committee.quorum} members in V, or whose "
             f"O is not at most {rules.window} PRE-PREPAREs of its own, signed, for that view"
         )
     voters: list[ViewChange] = []
-    for proof in what.proofs:
+    for proof in charge.proofs:
         named = (proof.sender, proof.digest_bytes) in message.view_changes
         if not isinstance(proof, ViewChange) or not named:
             return no("a proof is no VIEW-CHANGE that V names")
@@ -67,36 +68,37 @@ def _bogus_new_view(what: Misbehaviour, rules: Rules) -> Verdict:
 
 
 def _selection(message: NewView, voters: list[ViewChange], started: str) -> Verdict:
-    """Compare the NEW-VIEW's proposals with those that its VIEW-CHANGEs require (rule 14)."""
+    """Compare the NEW-VIEW's proposals with those that its VIEW-CHANGEs require (rule 14).
+    ``started`` is the beginning of the verdict's sentence."""
     offered = tuple((p.sequence, p.digest) for p in message.pre_prepares)
     selected = select(voters).proposals
     if offered == selected:
         return no("O follows from V: the NEW-VIEW is what it must be")
-    place = next(
+    sequence = next(
         (n for (n, wanted), got in zip(selected, offered, strict=False) if (n, wanted) != got),
         None,
     )
-    if place is None:
+    if sequence is None:
         return yes(
             f"{started} proposes {len(offered)} slots again, where its VIEW-CHANGEs select "
             f"{len(selected)}"
         )
-    wanted = dict(selected)[place]
-    got = dict(offered).get(place)
+    wanted = dict(selected)[sequence]
+    got = dict(offered).get(sequence)
     shown = "nothing" if got is None else short(got)
     return yes(
-        f"{started} proposes {shown} at sequence {place}, where its VIEW-CHANGEs select "
+        f"{started} proposes {shown} at sequence {sequence}, where its VIEW-CHANGEs select "
         f"{short(wanted)}"
     )
 
 
-def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
+def _forgotten_commit(charge: Misbehaviour, rules: Rules) -> Verdict:
     """Judge the claim that a validator hid a prepared certificate in a view change (rule 34).
 
     Its COMMIT shows that it had the certificate, so its later VIEW-CHANGEs must contain it.
     """
-    vote, change = what.first, what.second
-    if not isinstance(vote, Commit) or not isinstance(change, ViewChange) or what.proofs:
+    vote, change = charge.first, charge.second
+    if not isinstance(vote, Commit) or not isinstance(change, ViewChange) or charge.proofs:
         return no("a COMMIT and a VIEW-CHANGE are wanted, and nothing else")
     if change.view <= vote.view:
         return no("the VIEW-CHANGE is for no later view than that of the COMMIT")
@@ -108,7 +110,7 @@ def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
     if refused:
         return refused
     return yes(
-        f"{what.culprit} signed a COMMIT for {short(vote.digest)} at {place_of(vote)}, which it "
+        f"{charge.culprit} signed a COMMIT for {short(vote.digest)} at {place_of(vote)}, which it "
         f"may only once that is prepared with it; its VIEW-CHANGE for view {change.view}, with "
         f"stable checkpoint {change.stable}, shows no prepared certificate of view {vote.view} or "
         f"later for that sequence. An honest validator carries it until a checkpoint covers it"
@@ -126,4 +128,5 @@ KINDS: Final[Mapping[str, Judge]] = {
     "forgotten-commit": _forgotten_commit,
     "contradicted-commit": contradiction(Commit, PrePrepare, Prepare),
 }
-"""The verifier of each kind of misbehaviour; forensics finds the last two (rule 34)."""
+"""The verifier of each kind of misbehaviour. The last two come to light only when validators' logs
+are compared after a fork (rule 34)."""

@@ -1,9 +1,9 @@
-"""Decides when the primary proposes a batch, and how large it is (rule 7).
+"""Decides when the primary proposes a batch, and how large it is (rule 7 of README.md).
 
 A batch is proposed when it is full or the block interval has passed, and several may be in progress
 at once. If blocks took longer than the time-outs, backups would replace an honest primary. So *flow
 control* (``core.pacer``) times the blocks, and limits the *load*: the number of requests that are
-proposed but not yet executed.
+proposed but not yet executed. A *slot* is the replica's state for one sequence number.
 """
 
 from __future__ import annotations
@@ -21,9 +21,11 @@ from consensus.types import Sequence
 BATCH: Final[TimerKey] = ("batch",)
 """The timer that ends the wait for a fuller batch."""
 PACE: Final[TimerKey] = ("pace",)
-"""The key of a timer without delay, which fires once the CPU has executed a block."""
+"""A timer with no delay, set after a block is executed. It fires once the CPU has finished that
+work, which tells the replica how long the execution took."""
 TIMED_BATCH: Final = 16
-"""The number of requests from which flow control counts a block's execution time too."""
+"""The batch size from which flow control measures a block until it is executed. Smaller blocks are
+measured only until they are committed."""
 
 
 class Proposer:
@@ -35,10 +37,12 @@ class Proposer:
         self._batch_armed = False
         self._last_proposal_us: int | None = None
         self._cut_short: Sequence = 0
-        """A proposal that was cut short by ``BATCH_BYTES``. The next one waits until it is
-        executed, because several at once could take longer to send than the time-outs allow."""
+        """The sequence number of the last proposal that hit the size limit ``BATCH_BYTES``. The
+        next proposal waits for its execution, because several batches of that size at once could
+        take longer to send than the time-outs allow."""
         self._executing: tuple[int, int] | None = None
-        """(load, start) of the block whose execution is being timed."""
+        """While a block's execution is timed: its load, and the time from which its latency
+        counts."""
 
     def begin_at(self, sequence: Sequence) -> None:
         """Set the next slot to propose, at the start of a view or epoch or after boot."""
@@ -63,10 +67,10 @@ class Proposer:
         if self._cut_short > core.executed:
             return
         if self._executing is not None and core.pacer.is_limiting:
-            return  # the limit is about to change
+            return  # wait for that block's measurement, which may change the limit on the load
         wait = 0
-        waiting = len(core.pool) and not core.pool.fills_block(self._batch_limit)
-        if self._last_proposal_us is not None and waiting:
+        is_partial = len(core.pool) and not core.pool.fills_block(self._batch_limit)
+        if self._last_proposal_us is not None and is_partial:
             wait = self._last_proposal_us + core.parameters.block_interval_us - core.now_us
         if wait <= 0:
             self._propose()
@@ -76,7 +80,8 @@ class Proposer:
 
     @property
     def _must_fill_epoch(self) -> bool:
-        """Whether slots up to the end of the epoch are still to be proposed (rule 27)."""
+        """Whether the validator set is about to change, and the epoch's remaining slots still need
+        proposals, if necessary empty ones (rule 27)."""
         boundary = self.core.boundary
         return boundary is not None and self._next <= boundary
 
@@ -107,8 +112,7 @@ class Proposer:
         """Report the slot's lost votes, and a small batch's commit latency, to flow control."""
         slot.committed_us = self.core.now_us
         if slot.commits.votes.keys() - slot.prepares.votes.keys() - {self.core.position}:
-            # A peer's COMMIT has arrived without its PREPARE, which suggests that messages get
-            # lost.
+            # A peer's COMMIT arrived without its PREPARE, which suggests that messages get lost.
             self.core.pacer.lost()
         if len(batch.requests) < TIMED_BATCH:
             self.core.pacer.measured(slot.load, slot.accepted_us, slot.committed_us)
@@ -117,8 +121,10 @@ class Proposer:
         """Start timing a large batch's execution; flow control adds that to its commit latency."""
         core = self.core
         if len(batch.requests) >= TIMED_BATCH:
+            # Backdate the start by the commit latency, so that one measurement covers both.
             self._executing = slot.load, core.now_us - (slot.committed_us - slot.accepted_us)
-        # Under a backlog, the timer also makes a saturated host read new requests (rule 32).
+        # The timer has a second use when requests pile up: waiting for it lets an overloaded host
+        # read its incoming requests between blocks (rule 32).
         if self._executing is not None or len(core.pool) > core.pacer.limit:
             core.set_timer(PACE, 0)
 

@@ -21,6 +21,7 @@ from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.quantities.money_words import MoneyUnit, is_unit, unit_of
 
 _SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')
+"""Finds the sections of a format. A semicolon that is quoted or escaped doesn't separate them."""
 _CONDITION: Final = re.compile(r"\[([<=>]+) ?(-?[0-9]*\.?[0-9]+)\]")
 _PART: Final = re.compile(
     r"""(?P<number>(?i:general)|@|[.,]?[0#?]
@@ -31,7 +32,8 @@ _PART: Final = re.compile(
         |(.)""",
     re.VERBOSE,
 )
-_WHOLE: Final = re.compile(r'(?<=[0#])[\\"]?[.,](?:[\\"]?[-\u2013\u2014])+')
+"""Splits a section into the placeholder for the number, and the pieces of text around it."""
+_DECIMALS_DASH: Final = re.compile(r'(?<=[0#])[\\"]?[.,](?:[\\"]?[-\u2013\u2014])+')
 """Matches the dash that stands for the decimals of a whole amount, as in ``0.-``."""
 
 
@@ -50,8 +52,9 @@ def _section(code: str, number: Decimal) -> str:
 
 @lru_cache(maxsize=256)
 def _rendered(section: str) -> str:
+    """The text that a section shows for the number 1, such as "€1" or "-1"."""
     # Drop the dash of a whole amount, which would read as a minus, but keep the quotes balanced.
-    section = _WHOLE.sub(lambda dash: '"' * (dash[0].count('"') % 2), section)
+    section = _DECIMALS_DASH.sub(lambda dash: '"' * (dash[0].count('"') % 2), section)
     text = _PART.sub(lambda part: "1" if part["number"] else "".join(part.groups("")), section)
     return plain_sign(" ".join(text.split()))
 
@@ -59,12 +62,12 @@ def _rendered(section: str) -> str:
 def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
     """A stored number with the sign that its format shows, as in ``0.00" Dr"``.
 
-    ``codes`` are all formats of its column. A negative number that is shown without a known mark
-    stays negative, unless those formats mark the positive numbers instead.
+    ``codes`` are all the formats of its column. If a negative number's section shows no minus or
+    "Dr", the number stays negative, unless the column shows such a mark on positive numbers.
     """
-    own = _section(code, number)
-    is_marked = "-1" in _rendered(own)
-    if own == _section(code, abs(number)):  # the spreadsheet adds the minus of a negative number
+    section = _section(code, number)
+    is_marked = "-1" in _rendered(section)
+    if section == _section(code, abs(number)):  # one section serves both signs
         return -number if is_marked else number
     return -number if not is_marked and _reverses_signs(codes) else number
 
@@ -75,8 +78,8 @@ def _reverses_signs(codes: frozenset[str]) -> bool:
 
 
 def shown_id(code: str, digits: str) -> str:
-    """Digits as an id's format, such as ``000000`` or ``"A"00-000``, shows them. Any other format
-    leaves them unchanged."""
+    """Format an id that is stored as a number: ``"A"00-000`` shows 1234 as A01-234. A format that
+    isn't one for ids leaves the digits unchanged."""
     parts = _PART.findall(code.partition(";")[0])
     # NUL marks the place of each digit, so that a 0 in literal text stays a 0.
     pattern = "".join(
@@ -96,7 +99,8 @@ def format_text(code: str, number: Decimal) -> str:
 
 @lru_cache(maxsize=32)
 def has_debits(codes: frozenset[str]) -> bool:
-    """Whether any of a column's formats shows "Dr", so that "Cr" is a credit and not crores."""
+    """Whether a column's formats show "Dr" (debit). If so, "Cr" means credit, and not crore (10
+    million)."""
     return any(re.search(r"(?i)(?<![a-z])dr\b", code.replace("\\", "")) for code in codes)
 
 
@@ -109,18 +113,21 @@ def are_alike(codes: frozenset[str]) -> bool:
 def format_unit(
     code: str, number: Decimal, *, has_credits: bool, currencies: Codes = frozenset()
 ) -> MoneyUnit:
-    """The unit in a number format, such as ``[$€-407] #,##0``, which may have the signs of the
-    ``currencies``. Raises ``ValueError``."""
+    """Return the currency and scale that a format such as ``[$€-407] #,##0`` shows.
+
+    ``has_credits`` is the result of ``has_debits``. The local signs of the ``currencies`` are
+    recognised too. Raises ``ValueError``.
+    """
     text = format_text(code, number)
     if (symbol := stray_symbol(text)) and not is_sign(text, currencies):
         raise ValueError(f"unknown symbol {symbol}")
     unit = unit_of(re.sub(r"(?i)\bcr\b", "", text) if has_credits else text, currencies)
-    if symbol and not unit.currency:  # "B/." is the balboa, and no scale
+    if symbol and not unit.currency:  # such as "B/.", the balboa, whose B is no scale
         raise ValueError(f"unknown symbol {symbol}")
-    place = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", code)
+    locale = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", code)
     may_be_shared = len(unit.currency) > 1 or (unit.currency and not is_unit(text))
-    if place and may_be_shared:  # the locale says which dollar, rupee or krone it is
-        country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
+    if locale and may_be_shared:  # the locale says which dollar, rupee or krone it is
+        country = locale[2] or windows_locale.get(int(locale[1], 16) & 0xFFFF, "")[-2:]
         unit = MoneyUnit(
             unit.scale,
             tuple(currency for currency in unit.currency if currency.startswith(country)),

@@ -3,10 +3,10 @@
 Each move opens an account at the new custodian. A scenario may write just ``ann`` for an account,
 so the planner must know which of Ann's accounts that name means at each time.
 
-Only a move of the investor or of its current custodian changes the name, and only if the plan gives
-the new custodian a licence. Suppose that Ann has moved from Exchange A to Bank B. A later move of
-Exchange A's customers to Bank C takes her leftovers to ``ann/bank-c``, but ``ann`` still means
-``ann/bank-b``. A second account at one custodian ends in ``-2``.
+For example, Ann moves from Exchange A to Bank B, so ``ann`` now means ``ann/bank-b``, her *home*
+account. Something may stay behind at A, such as a frozen holding. If all of A's customers later
+move to Bank C, those *leftovers* go to a new account ``ann/bank-c``, but her home stays at B. The
+home changes only with a move of Ann herself, or of the customers of her current custodian.
 """
 
 from __future__ import annotations
@@ -25,8 +25,10 @@ class Move(NamedTuple):
     number: int
     """The number of moves that were planned before this one. It orders moves of equal time."""
     subject: str
+    """The investor that moves, or the firm whose customers do."""
     to: str
     is_typed: bool
+    """Whether a user typed the move into a running network."""
 
 
 class Custody:
@@ -40,7 +42,7 @@ class Custody:
         """The custodian of each account: first those in ``own``, then in the order of opening."""
         self.moves: Final[list[Move]] = []
         self.home = ""
-        """The account that the moves have made the investor's name mean; empty if there is none."""
+        """The account that the investor's name means; empty until a move has changed it."""
         self.lacks_id = False
         """Whether the last move found no valid id for its new account, and so changed nothing."""
         self._all_custodians: Final = set(own.values())
@@ -52,7 +54,7 @@ class Custody:
         """Follow the next move. Return the account that it opens; empty if it opens none."""
         self.moves.append(move)
         self.lacks_id = False
-        # A former custodian has only leftovers, which don't take the investor's name along.
+        # A move of a former custodian's customers concerns only leftovers, and keeps the home.
         is_moved = move.subject == self._investor or move.subject in self._current
         is_new_home = is_moved and not self._current <= {move.to}
         # Leftovers at a former custodian need an account at the new one too, but only one.
@@ -61,7 +63,8 @@ class Custody:
         )
         if not (is_new_home or needs_first_account):
             return ""
-        # Only the opening of an account changes the custodian, so a return needs another id.
+        # A return to an earlier custodian also opens an account, with an id such as `ann/bank-b-2`,
+        # because on the ledger only the opening of an account changes the custodian.
         ids = self._unused_ids.get(move.to) or opening_ids(self._investor, move.to, move.to)
         account = next((id_ for id_ in ids if id_ not in self.custodians), "")
         if not account:

@@ -1,9 +1,13 @@
 """Defines ``Verb``, an action as a scenario states it, and ``PlannedVerb``, as it is executed.
 
-A *verb* is one action, such as ``{ pay = "10 USD", from = "alice", to = "bob" }``, which the
-planner expands into transactions. Users can also type verbs at the *prompt* of a running network. A
-*seat* is a place in the validator set, and a *move* is an investor's change of custodian. The
-manual is generated from the docstrings of ``Verb``'s fields.
+A *verb* is one action, such as ``{ pay = "10 USD", from = "alice", to = "bob" }``. The *planner*
+expands it into transactions (*steps*), which the *dispatcher* sends during the run. Users can also
+type verbs at the *prompt* of a running network. The manual is generated from the docstrings of
+``Verb``'s fields.
+
+A *seat* is a place in the validator set, a *series* is one security or commodity, and a *move* is
+an investor's change of custodian. A party is *absent* while a fault keeps it from sending. Ledger
+features belong to numbered *rules versions*.
 """
 
 from __future__ import annotations
@@ -22,7 +26,7 @@ ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
 
 NEEDLESS: Final = "NEEDLESS"
-"""The code of a step that its verb passes over, because the ledger already has its effect."""
+"""The result code of a step that is skipped, because the ledger is already as it would make it."""
 
 DEADLINE_US: Final = 24 * 3_600_000_000
 """The longest time that a verb waits for a party that can't send. It doesn't depend on the run's
@@ -253,7 +257,7 @@ VERB_NAMES: Final = _FIELDS[_FIELDS.index("at") + 1 : _FIELDS.index("from_")]
 """The fields that are verbs. ``scenarios.verbs.table`` has the declaration of each."""
 _SHARED_FIELDS: Final = ("at", "at_once", "expect_code", "wait", "typed", "origin", "via")
 OWN_FIELDS: Final = tuple(field for field in _FIELDS if field not in VERB_NAMES + _SHARED_FIELDS)
-"""The fields that a verb has only if it declares them."""
+"""The fields that only some verbs accept; each verb's declaration lists its own."""
 FIELD_OF_KEY: Final = dict(zip(Verb.__struct_encode_fields__, _FIELDS, strict=True))
 """The field of ``Verb`` for each key that a file or the prompt uses, such as ``from``."""
 
@@ -272,7 +276,7 @@ def placeholder_of(field: str) -> str:
 
 
 def is_text(field: str) -> bool:
-    """Whether a field of ``Verb`` takes typed words as they are, even if they are digits."""
+    """Whether the prompt takes a field's value as plain text, and not as a number or a quantity."""
     type_, *metadata = _annotation(field)
     has_unit = any(isinstance(part, msgspec.Meta) and part.extra for part in metadata)
     return type_ is str and not has_unit
@@ -312,15 +316,16 @@ class Lane(NamedTuple):
     accounts: tuple[str, ...]
     """The old accounts that the lane empties, followed by the new one that it fills."""
     sources: tuple[str, ...]
-    """The old accounts for which transfers are planned; after many moves, only some."""
+    """Those old accounts for which transfers are planned; after many moves, not all of them."""
     assets: tuple[str, ...]
     recorded: tuple[tuple[str, int], ...]
     """The series and number of each coupon that is between its record date and payment date."""
     is_home: bool
-    """Whether the customer's name will stand for the new account. If not, the lane only collects
-    what an earlier move has left behind."""
+    """Whether the customer's name refers to the new account from now on. If False, the lane only
+    collects what an earlier move left behind."""
     old_entry_nodes: tuple[str, ...] = ()
-    """The customer's entry nodes, if they all belong to the custodians that it leaves."""
+    """The nodes through which the customer sends, if all belong to the custodians that it
+    leaves."""
 
     @property
     def holdings(self) -> list[tuple[str, str]]:
@@ -354,15 +359,16 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     owner: str
     """The party in whose name the verb acts, and to which its reference belongs."""
     wait: bool | None
-    """True if the verb keeps its order even with verbs whose parties can't send, False if it waits
-    for no other verb, and None if it follows the planned times."""
+    """True: the verb waits for earlier verbs even if their parties are absent. False: it waits for
+    no other verb. None: it follows the planned times."""
     is_governance: bool = False
     is_payment: bool = False
     """Whether the verb is a single transfer."""
     length: int = 1
     """The number of its transactions."""
     binding: int = 0
-    """The number of transactions that must succeed before the deadline no longer ends the verb."""
+    """Once this many of its transactions have succeeded, the verb is carried through even if its
+    deadline passes."""
     parties: tuple[str, ...] = ()
     """The parties that it names, apart from the authority that acts."""
     newcomers: tuple[str, ...] = ()
@@ -376,9 +382,9 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     lanes: tuple[Lane, ...] = ()
     """For a ``move``, the share of each customer."""
     first: PlannedVerb | None = None
-    """The earlier verb that has its reference. If there is one, this verb sends nothing."""
+    """An earlier verb with the same ``reference``. If there is one, this verb sends nothing."""
     is_conflict: bool = False
-    """Whether that verb does other business, so that this one is no repetition of it."""
+    """Whether ``first`` is a different action, so that this verb misuses its reference."""
     restrains_series: bool = False
     changes: str = ""
     """The aspect of a series that the verb changes, if any; see ``VerbKind.changes``."""

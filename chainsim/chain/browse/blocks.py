@@ -5,8 +5,8 @@ out from the protocol's rule. For an *opaque* protocol such as Raft, whose messa
 read, it comes from the run's trace (its log of events). An *epoch* is a period with one validator
 set.
 
-Changes of leader and proposers may be unknown under a user's protocol, and under QBFT up to release
-0.11.0.
+The leader can be unknown: a user's protocol may have no rule that chainsim knows, and QBFT's rule
+needs the previous block's batch, which releases up to 0.11.0 didn't store.
 """
 
 from __future__ import annotations
@@ -116,7 +116,7 @@ class BlockReader:
         return {record.view: record.node for record in records if isinstance(record, Reached)}
 
     def is_late_entry(self, event: Event) -> bool:
-        """Whether an event is only a validator's entry into a view that had already begun."""
+        """Whether an event merely says that a validator entered a view after the first one did."""
         return event.kind == _ENTERED and event.at_us not in self._view_beginnings
 
     @cached_property
@@ -151,14 +151,12 @@ class BlockReader:
     def _cause(self, header: HeaderRow) -> str:
         """The cause of the change of leader before a block; "" if it is unknown.
 
-        This is the recorded cause of the last outage between the block's parent and the block. On
-        slow links, validators may give up on a leader before its first block is executed. Such an
-        outage belongs to the next change, so an outage that blames a leader counts only if that
-        leader was replaced here.
+        The run's summary lists outages with their causes. This takes the last one that falls
+        between the execution of the block's parent and that of the block.
         """
         source, height = self._source, header.height
         start_us = source.executed_us(height - 1) if height - 1 in source.headers else 0
-        # A new leader may begin with empty blocks, which carry their parent's time.
+        # A new leader may begin with null batches, which have no time of their own. Skip them.
         while not source.headers[height].transactions and height + 1 in source.headers:
             if self.proposed_us(height):
                 break
@@ -169,7 +167,9 @@ class BlockReader:
         # ``is_collected`` means that the chain comes from real validators, not from a simulation.
         end_us = max(end_us, 0 if source.is_collected else self.proposed_us(height) or 0)
         replaced = self._replaced(header)
-        # An outage that blames a replaced leader counts from the proposal of the parent on.
+        # On slow links, validators may give up on a leader before its last block is executed. So an
+        # outage that blames a leader counts from that block's proposal on, but only if the leader
+        # is one of those that were replaced here.
         parent_proposed_us = min(start_us, self.proposed_us(header.height - 1) or start_us)
         for period in reversed(source.summary.service.periods):
             since_us = start_us

@@ -44,6 +44,7 @@ class Profile(NamedTuple):
     changes: type[ChangeRules] | None
     """Judges why validators leave a view; None if the protocol's valid causes are unknown."""
     causes: type[Causes]
+    """Finds the protocol's own reasons for a stall."""
     diagnosis: type[Diagnosis] = Diagnosis
 
 

@@ -7,8 +7,9 @@ issue would exceed a limit or the backing of the series (nodes/ledger/README.md,
 ``bids.py`` checks that bids are valid and in time, and that a revealed bid matches the sealed one.
 
 Each function in ``RULES`` audits one transaction type: it yields the reasons why the ledger should
-have refused it, and updates the audit's own books. A bid's ``worth`` ranks it: its price, or minus
-its rate, or None for a non-competitive bid. Names ending in ``_e4`` are scaled by 10,000.
+have refused it, notes the expected balance changes in ``step``, and updates the audit's own model
+of the market (``books``). A bid's ``worth`` ranks it: its price, or minus its rate, or None for a
+non-competitive bid. Names ending in ``_e4`` are scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -56,9 +57,11 @@ class Auctions(MoneyProperty):
     phrase = "an auction's result did not follow from the bids"
 
     def empty(self) -> str:
+        """The reason why there was nothing to check; "" if there was something."""
         return "" if self.books.auctions else "no auction was opened"
 
     def held(self) -> str:
+        """The summary to print if the check passed."""
         auctions = self.books.auctions.values()
         settled = sum(auction.status == "settled" for auction in auctions)
         bids = sum(len(auction.entries) for auction in auctions)
@@ -105,7 +108,8 @@ def _close(step: AuditStep, body: AuctionClose) -> Objections:
 
 
 def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Counter[int]:
-    """The face value allotted to each competitive bid, by bid number; pro rata at the cut-off."""
+    """The face value allotted to each competitive bid, by bid number. Bids at the cut-off share pro
+    rata, in multiples of ``unit``."""
     better, marginal = _split(auction, auction.cutoff_e4)
     left_at_cutoff = auction.amount - _demand(better)
     oversubscribed = _demand(marginal) > left_at_cutoff
@@ -199,7 +203,8 @@ def _price_e4(auction: Auction, entry: BookEntry) -> Fraction | int:
 
 def _delivery(books: Books, auction: Auction, entry: BookEntry) -> Delivery:
     """The securities allotted to a bid, with their price including accrued interest."""
-    # ``cum`` says which coupons the buyer gets. ``skipped`` counts those that the buyer forgoes.
+    # `skipped` counts the coming coupons that the buyer doesn't get. Normally the settlement date
+    # decides that. If `cum` binds, the buyer's first coupon was fixed when the auction opened.
     series, due, cum = auction.security.terms, auction.due, auction.cum
     skipped = terms.forgone(series, due, books.closed)
     if cum.binds:

@@ -46,15 +46,15 @@ class Objection(Text):
 
 
 UNDECIDED: Final = Objection("", "")
-"""An objection for cases that the audit can't decide: success and refusal both pass."""
+"""Yielded where the audit can't tell whether a transaction should succeed; either result passes."""
 
 Objections: TypeAlias = Iterator[Objection]
 Rule: TypeAlias = Callable[["AuditStep", Any], Iterable[Objection]]
 
 
 class Delivery(NamedTuple):
-    """Securities that change hands in a deal. The seller is "" in an issue, and the buyer in a
-    buy-back."""
+    """Securities that change hands in an issue, trade or buy-back. An issue has "" as its seller,
+    and a buy-back as its buyer."""
 
     terms: Series
     """The terms on which the deal was priced."""
@@ -63,12 +63,13 @@ class Delivery(NamedTuple):
     face: int
     due: date
     cum: Cum
-    """The first coupon that the buyer gets."""
+    """Identifies the first coupon that goes to the buyer (who buys "cum" that coupon)."""
     cash: int = 0
     clean: Fraction | None = None
     """The price of a minor unit without interest; None if the sides set the cash themselves."""
     is_price_day_known: bool = True
-    """False if ``due`` is only the day on which a trade happened to be accepted."""
+    """False if the trade named no settlement date, so that ``due`` is merely the day of acceptance
+    and may not be the day for which the price was agreed."""
 
 
 class AuditStep:
@@ -105,7 +106,8 @@ class AuditStep:
         self.released: tuple[str, ...] = ()
         """The trades that the transaction ends without settlement, or would end if it succeeded."""
         self.judged_by = ""
-        """The check that wrong postings violate; empty for the check to which the rule belongs."""
+        """The check to blame if the receipt's postings differ from ``expected``. If empty, it is
+        the check to which the rule belongs."""
         self.results: Final[dict[str, object]] = {}
         """Entries that the receipt's data must have; money is an ``Amount``."""
         self.unit_cents: Fraction | int = 0
@@ -113,8 +115,8 @@ class AuditStep:
         self.income: Final[list[Income]] = []
         self.deliveries: Final[list[Delivery]] = []
         self.allotted: Final[list[tuple[int, int]]] = []
-        """For each order of a fixed-price offer: the face value ordered, and that allotted before
-        any lapse."""
+        """(face value ordered, face value allotted) for each order of a fixed-price offer. An
+        allotment is listed even if it then failed to settle."""
 
     def balance(self, account: str, asset: str, partition: str = "free") -> int:
         """A balance after the postings expected so far."""
@@ -154,4 +156,5 @@ class MoneyProperty(Check):
         return ()
 
     def unjudged(self) -> str:
+        """Explain why the check had nothing to judge."""
         return "a chain without a genesis" if self.context.genesis is None else super().unjudged()

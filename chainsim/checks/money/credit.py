@@ -1,8 +1,8 @@
 """The audit's rules for intraday credit: the central bank lends cash against pledged securities.
 
-They are written from docs/reference/ledger.md, independently of the ledger's code. A pledge moves
-securities from the "free" to the "pledged" partition of a balance. Debts follow from what the banks
-signed. Names ending in ``_e4`` are percentages scaled by 10,000.
+The audit replays a chain against its own model of the market (``books``). These rules are written
+from docs/reference/ledger.md, independently of the ledger's code. A pledge moves securities from
+the "free" to the "pledged" part of a balance. Names ending in ``_e4`` are percentages times 10,000.
 
 Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
@@ -139,10 +139,12 @@ def _repay(step: AuditStep, body: CreditRepay) -> Objections:
 
 
 def _release(step: AuditStep, id_: str, account: str, limit: int) -> None:
-    """Expect the release of the most whole units, up to ``limit``, that leave the debt covered."""
+    """Expect the release of as much of a pledge as the debt allows: whole denominations, and at
+    most ``limit``."""
     books = step.books
     series = books.securities[id_].terms
     pledged = step.balance(account, id_, "pledged")
+    # The part of the debt that this pledge must still cover.
     needed = _uncovered(step, step.sender, series.currency) + lending_value(books, id_, pledged)
     # Search instead of using a formula, so as not to repeat a rounding error of the ledger's.
     faces = range(series.denomination, min(limit, pledged) + 1, series.denomination)

@@ -1,9 +1,9 @@
-"""What each version of the ledger's rules changes, as the audit of money knows it.
+"""The audit's own table of what each version of the ledger's rules changes.
 
-A chain can upgrade its rules. ``AuditRules`` has a flag for each change of behaviour, and
-``readable`` refuses transactions whose type or fields are newer than the version in force. Both are
-written from nodes/ledger/README.md, which explains each change, and share nothing with the ledger's
-own table.
+The audit replays a chain against an independent model of the ledger, to find wrong balances. A
+chain can upgrade its rules, so the model needs to know the version in force. ``AuditRules`` has a
+flag for each change of behaviour, and ``readable`` refuses transactions that are too new. Both are
+written from nodes/ledger/README.md and share no code with the ledger, so a bug there shows up here.
 """
 
 from __future__ import annotations
@@ -46,8 +46,8 @@ MAX_PRICE_E4: Final = 10**9
 
 
 class AuditRules:
-    """The behaviour of one version of the rules, as flags. The ledger's counterpart is
-    ``RuleSet``."""
+    """The behaviour of one version of the rules, as flags. The ledger's ``RuleSet`` has flags of
+    the same names, and explains each."""
 
     def __init__(self, version: int) -> None:
         self.version_in_state: Final = version >= RULES_V2
@@ -68,7 +68,8 @@ class AuditRules:
         self.exact_simple_yields: Final = version >= RULES_V3
         self.coupons_fixed_at_deal: Final = version >= RULES_V3
         self.reusable_assets: Final = version >= RULES_V3
-        self.strict_outcomes: Final = version >= RULES_V3  # An unfair result is a violation.
+        # The audit's own flag: it counts an unfair result as a violation.
+        self.strict_outcomes: Final = version >= RULES_V3
 
         self.ministry_accounts: Final = version >= RULES_V4
 
@@ -87,7 +88,7 @@ rules_of: Final = cache(AuditRules)
 
 def readable(operation: bytes, rules_version: int) -> Transaction | None:
     """Decode an operation's transaction; None if it is malformed or too new for ``rules_version``.
-    A rules upgrade without a reference is accepted under every version."""
+    A rules upgrade must name a newer version, so it is exempt unless it has a ``reference``."""
     transaction = decode(operation)
     if transaction is None or _version_of(transaction) <= rules_version:
         return transaction

@@ -47,7 +47,8 @@ class RememberedCommits(Check):
         self._sent: dict[NodeId, dict[Sequence, _EpochView]] = defaultdict(dict)
         """Honest validator -> sequence -> (epoch, view) of its last COMMIT."""
         self._shown: dict[tuple[NodeId, int, Sequence, View], None] = {}
-        """View changes already checked: (node, epoch, height if views are rounds, view)."""
+        """View changes already checked: (node, epoch, height, view). The height is 0 unless the
+        protocol numbers its views anew at each height, as QBFT does with its rounds."""
         self._commits = 0
         self._justifications: Final = Justifications(self)
         self._proposals: Final = profile_of(context).proposals(self)
@@ -72,7 +73,7 @@ class RememberedCommits(Check):
             self._on_start(record.node)
 
     def _on_start(self, node: NodeId) -> None:
-        if not self.context.conduct.remembers_votes:  # QBFT rule 19
+        if not self.context.conduct.remembers_votes:  # a restart may forget votes (QBFT rule 19)
             self._sent.get(node, {}).clear()
             self._shown = {key: None for key in self._shown if key[0] != node}
 
@@ -81,7 +82,7 @@ class RememberedCommits(Check):
         height = record.stable if self._rounds else 0
         key = (record.node, record.epoch, height, record.view)
         if key in self._shown:
-            return  # a resend may follow COMMITs in that view
+            return  # a resent copy can't be expected to show the COMMITs sent since the original
         self._shown[key] = None
         # A stable checkpoint covers these heights, so they need no certificate.
         for sequence in [height_sent for height_sent in sent if height_sent <= record.stable]:
@@ -124,16 +125,18 @@ def _instead(view: View | None) -> Words:
 
 
 class Justifications(Rules):
-    """Checks that a batch accepted after view 0 had a justified proposal. Ignores signatures,
-    quorum sizes, and proposals that only one honest validator accepts."""
+    """Checks that a batch accepted after view 0 had a valid *justification*: the view-change
+    messages that its proposal carries. It doesn't verify signatures or quorum sizes, and reports
+    only once a second honest validator has accepted the proposal."""
 
     def __init__(self, check: Check) -> None:
         super().__init__(check)
         self._flaws: dict[Place, list[Words]] = {}
-        """For each proposal, the distinct defects of its copies' justifications; "" for a valid
-        copy."""
+        """(view, sequence, digest) of a proposal -> the defects of the justifications with which it
+        was sent. "" stands for a valid one, so ``all(flaws)`` means that none was valid."""
         self._first: dict[Place, NodeId] = {}
-        """The first validator to accept each proposal; possibly its proposer, before sending it."""
+        """The first validator to accept each proposal. It isn't judged, because it may be the
+        proposer, which accepts before it has sent any justification."""
 
     def listen(self, recorder: Recorder) -> None:
         protocol = self._context.protocol
@@ -164,6 +167,7 @@ class Justifications(Rules):
             self._check.fail_at(record, what, "unjustified-proposal")
 
     def _flaw(self, proposal: Proposal) -> Words:
+        """Describe what is wrong with a proposal's justification; "" if nothing is."""
         protocol = self._context.protocol
         assert protocol.justification is not None
         assert protocol.prepared is not None

@@ -47,11 +47,12 @@ def watching(
     scenario: Scenario, busy_us: int | None = None
 ) -> Iterator[Callable[[Progress], None]]:
     """Yields a run's progress callback, which raises ``Interrupted`` after Ctrl-C. The bar is full
-    at ``busy_us``, by default at the end of the run.
+    at the simulated time ``busy_us``, by default at the end of the run.
 
     A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does a Ctrl-C before the first
     callback, because planning the workload may take minutes and leaves nothing worth saving.
     """
+    # `say` translates PBFT's terms, such as "view", into those of the scenario's protocol.
     in_protocol_terms, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
     shown_ns, messages = wall_clock.now_ns(), 0
@@ -112,9 +113,11 @@ def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[
 
 @contextmanager
 def interruptible() -> Iterator[None]:
-    """Makes Ctrl-C move the deadline of ``stopping`` to the present, so that the block can save
-    what it has found. A second Ctrl-C raises ``KeyboardInterrupt``, as does an uncaught
-    ``Abandoned``."""
+    """Makes the first Ctrl-C end the block's work gracefully, so that it can save its results.
+
+    The work polls the deadline of the module ``stopping``, which Ctrl-C moves to the present. A
+    second Ctrl-C raises ``KeyboardInterrupt``, as does an ``Abandoned`` that the block lets out.
+    """
     first_ns = 0
 
     def on_sigint() -> None:
@@ -135,8 +138,8 @@ def interruptible() -> Iterator[None]:
 
 
 def until_stopped(work: Callable[[], None], jobs: int) -> int:
-    """Does work that keeps its partial results, until it ends, a signal asks it to stop, or it
-    loses one of its ``jobs`` workers. Returns the exit code for a stop, or else 0."""
+    """Calls ``work``, which keeps its partial results, until it ends, a signal stops it, or one of
+    its ``jobs`` worker processes dies. Returns the exit code: 0 only if the work ended."""
     from concurrent.futures import BrokenExecutor
 
     stopped_by = SIGINT
@@ -168,7 +171,7 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
 def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
     from concurrent.futures import BrokenExecutor
 
-    if type(error) is BrokenExecutor:  # a cluster gives its own reason
+    if type(error) is BrokenExecutor:  # from remote workers, with a message of its own
         return f"Error: {error}"
     remedy = "Lower --jobs." if jobs > 1 else "Free some memory, or use a smaller scenario."
     return f"Error: a worker was killed, perhaps for lack of memory. {remedy}"
@@ -179,7 +182,7 @@ def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
     """Calls ``handler`` for the signal ``number`` while the block runs."""
 
     def on_signal(*_: object) -> None:
-        own_protocol.name_running_code()
+        own_protocol.name_running_code()  # shows where a user's protocol hangs
         handler()
 
     try:
@@ -226,11 +229,11 @@ def _is_of_baseline(progress: Progress) -> bool:
 
 
 def _completed(progress: Progress, duration_us: int) -> int:
-    """The share of the run and its baseline that is simulated, on a scale up to ``duration_us``."""
+    """The position of the bar, from 0 to ``duration_us``, counting the run and its baseline."""
     baseline = progress.baseline
     if baseline is None:
         return progress.now_us
-    # The baseline is simulated only from ``from_us`` on, so the total is under two durations.
+    # Until the first fault (``from_us``), the two runs are equal, so the baseline skips that part.
     own_us = duration_us if _is_of_baseline(progress) else min(progress.now_us, duration_us)
     done_us = own_us + min(baseline.now_us, duration_us) - baseline.from_us
     return duration_us * done_us // max(1, 2 * duration_us - baseline.from_us)
@@ -254,5 +257,6 @@ def _progress_text(progress: Progress, rate: int, clock: Clock) -> str:
 
 
 def _time_text(at_us: int, clock: Clock) -> str:
+    """Formats a simulated time: as a date and time if the scenario has dates, else in seconds."""
     tenths = at_us // 100_000
     return clock.at(at_us) if clock.first else f"{tenths // 10}.{tenths % 10} s"

@@ -85,15 +85,16 @@ def command(
         output.note(f"{folder}: {message}")
         return exit_code
 
-    # The baseline is the same run without faults. The summary and some stored tables depend on it,
-    # but --verify compares those tables only if this version of chainsim wrote them.
+    # The summary compares the run with its *baseline*, the same run without faults, and so do some
+    # stored tables. --verify prints no summary, and skips the tables that another version of
+    # chainsim wrote. In that case, the baseline need not run ("unread").
     needs_baseline = not verify or (recorded is not None and not recorded.by_another)
     with watching(scenario) as progress:
         replayed = replay(
             scenario,
             folder,
             progress,
-            verify_own=verify,
+            verify_own=verify,  # also check the signatures that the simulation itself made
             baseline="own" if needs_baseline else "unread",
             compares_results=verify,
         )

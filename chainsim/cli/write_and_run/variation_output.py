@@ -1,8 +1,8 @@
-"""Prints the results of ``run --vary`` for people: the table, its notes, and any capacity.
+"""Prints the results of ``run --vary``, which runs a scenario with several values of its settings.
 
-A ``RunRow`` has the figures of one run, and a ``Point`` is one combination of varied settings,
-which may run with several seeds. ``tests_load`` says that ``--rate`` or ``--duration`` set a steady
-load.
+A ``RunRow`` has the figures of one run, and a ``Point`` is one combination of the varied settings,
+which may run with several seeds. A *capacity search* varies the rate of requests, to find the
+highest that the network can serve.
 """
 
 from __future__ import annotations
@@ -35,7 +35,11 @@ from scenarios.loading.stage1_read.by_hand import RATE
 
 
 def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:
-    """Prints the table of the runs, with its notes. ``further`` has a capacity search's columns."""
+    """Prints the table of the runs, with its footnotes.
+
+    ``further`` has the extra columns of a capacity search, and is otherwise empty. ``tests_load``
+    says whether the runs are load tests, made with ``--rate`` or ``--duration``.
+    """
     console, is_brief = output.console(), options.is_brief()
     if tests_load:
         parts = list(load_tables(rows, console.width, further, is_brief=is_brief))
@@ -100,7 +104,7 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
 
 
 def show_conclusion(point: Point, answer: Capacity) -> None:
-    """Prints what the capacity search with the further settings ``point`` has found."""
+    """Prints the result of the capacity search that was made with the settings ``point``."""
     console = output.console()
     settings = f"{', '.join(point)}: " if point else ""
     console.print(Text(f"\n{settings}{answer.verdict}", "bold"))

@@ -69,8 +69,8 @@ def row_head(scene: Scene, group: list[NodeId], name: str) -> Row:
 
 
 def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
-    """The letter of each version of a block. After a fork, it is that of the version's branch, so
-    that a letter means one thing on the whole screen. An undisputed block has an empty letter."""
+    """Assigns a letter to each version of a block, or "" if there is only one version. After a
+    fork, a version gets the letter of its branch, as elsewhere on the screen."""
     block = ballot.block
     if len(block.versions) == 1 and not scene.fork:
         return dict.fromkeys(block.versions, "")
@@ -88,7 +88,7 @@ def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
 
 
 def _signed(ballot: Ballot, step: str, letters: dict[Digest, str], word: str) -> dict[NodeId, str]:
-    """For each validator that took a step, ``word`` and the letters of its versions."""
+    """A cell for each validator that signed ``step``: ``word`` and its versions ("sent A B")."""
     signed: dict[NodeId, list[str]] = {}
     for version, nodes in ballot.steps.get(step, {}).items():
         for node in nodes:
@@ -118,8 +118,8 @@ def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
 
 
 def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
-    """Yields the column of the proposal, and one for each type of vote. The leader's cell says
-    "(leads)" if its proposal stands for the vote, as in PBFT."""
+    """Yields the column of the proposal, and one for each type of vote. If the leader's proposal
+    also counts as its vote, as for PBFT's PREPARE, its cell says "(leads)"."""
     ballots, sequence = scene.model.ballots, ballot.block.sequence
     proposal, *votes = scene.model.ballots.signed_steps
     letters = letters_of(scene, ballot)
@@ -175,7 +175,7 @@ def executed(scene: Scene, ballot: Ballot) -> Column:
 
 
 def running(scene: Scene, heading: str, field: str) -> Column:
-    """A column with a field of ``NodeProbe``, which only running validators have."""
+    """A column that shows the attribute ``field`` of each running validator's snapshot."""
     return Column(
         heading, {node.id: str(getattr(node, field)) for node in scene.probe.nodes if node.up}
     )
@@ -184,7 +184,7 @@ def running(scene: Scene, heading: str, field: str) -> Column:
 def details(scene: Scene) -> Iterator[Column]:
     """Yields the columns that a wide screen adds, the most useful first."""
     nodes = scene.info.nodes
-    if not scene.info.protocol.opaque:  # or else the view is among the main columns
+    if not scene.info.protocol.opaque:  # if votes can't be read, a main column has the view
         yield running(scene, scene.info.say("view"), "view")
     if scene.info.names:  # the rows then have names, but events and breakpoints use ids
         yield Column("id", {node.id: node.id for node in nodes})
@@ -196,7 +196,7 @@ def details(scene: Scene) -> Iterator[Column]:
 
 
 def further_block(scene: Scene, ballot: Ballot) -> Column:
-    """Another block in one column: the last message that each validator signed for it."""
+    """Sums up a further block in one column: the last step that each validator signed for it."""
     letters = letters_of(scene, ballot)
     members = scene.model.ballots.committee(ballot.block.sequence).ids
     proposal, *votes = scene.model.ballots.signed_steps

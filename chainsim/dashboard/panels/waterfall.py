@@ -20,11 +20,11 @@ from chainsim.support.text.quantities import seconds
 from consensus.types import NodeId
 
 GLYPHS: Final = {ACCEPTED: ("─", "other"), PREPARED: ("▃", "lead"), COMMITTED: ("▆", "ok")}
-"""The symbol and the style of the wait for each milestone. The lanes use none of them."""
+"""The symbol and the style of the wait for each milestone."""
 NOTE_CELLS: Final = 18
 """The width of the notes, which is fixed so that the bars keep their place."""
 VERSION_STYLES: Final = ("apart", "other", "cheat")
-"""Neighbouring versions differ in colour as well as by their letters."""
+"""The colours of versions A, B and C, which repeat after that. They are names of theme styles."""
 
 
 class Labels(NamedTuple):
@@ -33,6 +33,7 @@ class Labels(NamedTuple):
     state: tuple[str, str]
     """The words and the style of the validator's state, such as "down"."""
     letters: str
+    """The versions of the block that the validator has seen, such as "AB"."""
     note: str
     """The reason why the validator lacks the block, such as a missing vote; empty if it has it."""
 
@@ -41,13 +42,13 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
     """Draws a bar for each validator, or for groups of them if ``height`` requires it. A shared
     row has its slowest validator's bar.
 
-    A bar begins at the proposal. Raft and protocols in other processes show no votes, so their bars
-    begin at the block's first execution.
+    A bar begins at the proposal. If the dashboard can't read a protocol's votes, as with Raft, the
+    bars begin when the first validator executes the block.
     """
     bars = scene.bars(ballot)
     tally, labels = _labels(scene, ballot, bars)
     groups = _groups(scene, bars, labels, height - 2)
-    # A validator that never gets a final block must not squeeze the bars of the others.
+    # Scale by the finished bars only, or one that waits for ever would squeeze all others.
     finished = [bar for bar in bars.values() if bar.is_done and ballot.block.decided_in is not None]
     axis_us = max(bar.length_us for bar in finished or bars.values())
     names = [vote_table.group_name(scene, group, width // 4) for group in groups]
@@ -63,7 +64,8 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
         bar = max((bars[node] for node in group), key=lambda member_bar: member_bar.length_us)
         (state, state_style), letters, note = labels[group[0]]
         took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
-        # Bars have the colours of GLYPHS, unless validators hold different versions.
+        # Bars have the colours of GLYPHS. If there are rival versions, a bar has the colour of its
+        # validator's version instead, or is dim if that validator has seen several.
         version_style = "dim" if letters[1:] else ""
         if len(letters) == 1 and len(versions) > 1:
             version_style = _version_style(letters)
@@ -86,10 +88,10 @@ def _version_style(letter: str) -> str:
 def _labels(
     scene: Scene, ballot: Ballot, bars: dict[NodeId, Bar]
 ) -> tuple[str, dict[NodeId, Labels]]:
-    """A text such as ``2 of 3 commit votes`` if the block lacks votes, and each validator's
-    labels."""
+    """Returns the title's tally, such as "2 of 3 commit votes" (empty unless votes are missing),
+    and each validator's labels."""
     tally, notes = "", {}
-    if ballot is scene.current_ballot:
+    if ballot is scene.current_ballot:  # the callers are those that ask for a view change
         notes = {node.id: scene.info.say("wants view {}", node.view) for node in scene.callers}
     if lack := scene.model.ballots.lack(ballot):
         tally = f"{lack.votes} of {lack.needed} {lack.step} votes"
@@ -149,8 +151,8 @@ def _bar(bar: Bar, axis_us: int, width: int, version_style: str) -> Row:
     for index, (milestone, until_us) in enumerate(bar.waits):
         glyph, style = GLYPHS[milestone]
         end = until_us * width // max(1, axis_us)
-        # Each wait gets a cell, except a first one below 1 %, such as the leader's for its own
-        # proposal. A cell is also kept for each later wait.
+        # Give each wait at least one cell, and leave room for the later ones. Only a first wait
+        # below 1 % of the axis, such as the leader's for its own proposal, may vanish.
         if index or until_us * 100 > axis_us:
             end = max(end, column + 1)
         end = min(end, width - len(bar.waits[index + 1 :]))

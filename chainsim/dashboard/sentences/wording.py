@@ -97,7 +97,8 @@ _STEPS: Final = {
     CLIENT: "a planned step is due",
     LINK: "a network card is free again",
 }
-"""The templates of the scheduler's events, by priority. They get the node and the message."""
+"""The templates of the scheduler's events, by their priority, which also identifies their kind. The
+arguments are the node and the type of the message."""
 
 
 def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
@@ -114,7 +115,7 @@ def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
 
 
 def topic(record: Record, info: RunInfo) -> str:
-    """Further words under which the log's filter finds an event: "view change", or nothing."""
+    """Extra words by which the log's filter finds an event: "view change", or nothing."""
     if isinstance(record, Reached) and record.event in _VIEW_CHANGE:
         return f"view change {info.say('view change')}"  # also in the protocol's own terms
     return ""

@@ -1,9 +1,11 @@
-"""Shrinks a failing run of the protocol alone until none of its steps can be removed.
+"""Shrinks a failing run of the consensus protocol alone (without ledger and clients).
 
-Such a run is defined by a *schedule*: a list of deliveries, time-outs and restarts. Each *pass*
-(``steps.py``) proposes simpler schedules of one kind. ``Shrinker``, which handles full scenarios,
-restarts a pass after each success. That suits a few faults, but a schedule has hundreds of steps,
-so a pass here goes on from where it was.
+Such a run is defined by a *schedule*: a list of *steps*, such as deliveries of messages, time-outs
+and restarts. Each *pass* (see ``steps.py``) proposes one kind of simpler schedule. A candidate is
+kept if it is smaller and still fails in the same way, until no pass finds one.
+
+After a success, a pass skips the candidates that it has already tried. Starting from the top, as
+``Shrinker`` does for the few faults of a full scenario, would be too slow for hundreds of steps.
 """
 
 from __future__ import annotations
@@ -30,30 +32,31 @@ from scenarios.tables.schedule_spec import Deliver
 MAX_ENDINGS: Final = 2
 """The number of alternative endings that are tried (``endings.py``)."""
 MAX_SWAPS: Final = 60
-"""Sorting ends after this many changes, because a swap may move the start of a phase."""
+"""The maximum number of reorderings. A swap can change which order is best, so sorting might
+otherwise never end."""
 
 
 class StepShrinker:
-    """A greedy search for the smallest schedule whose steps alone fail like ``failure``."""
+    """A greedy search for the smallest schedule that fails like ``failure``."""
 
     def __init__(
-        self, scenario: Scenario, failure: Found, budget: Budget, tell: Callable[[str], None]
+        self, scenario: Scenario, failure: Found, budget: Budget, on_run: Callable[[str], None]
     ) -> None:
-        """``tell`` gets the name of the current pass after each run."""
+        """``on_run`` gets the name of the current pass after each run."""
         self.scenario = scenario
         self.runs = 1
         self._failure: Final = failure
         self._budget: Final = budget
-        self._tell: Final = tell
+        self._on_run: Final = on_run
         self._rejected: Final[set[bytes]] = set()
-        """The digests of the candidates that didn't fail alike. Passes propose many again."""
+        """The hashes of the candidates that didn't fail in the same way. Passes repeat many."""
 
     def minimise(self) -> bool:
-        """Simplify the scenario as far as possible; False if a limit came first."""
+        """Shrink ``self.scenario`` as far as possible; False if the search was stopped first."""
         try:
             # The failure may come only while the network recovers after the last step. This run
             # adds the steps of that recovery to the schedule.
-            self.scenario = self._taken(self.scenario, recovers=True) or self.scenario
+            self.scenario = self._try(self.scenario, recovers=True) or self.scenario
             self._simplify()
             self._sort()
             self._end_healthily()
@@ -72,7 +75,7 @@ class StepShrinker:
         best = self.scenario
         try:
             for ending in islice(healthy_endings(best), MAX_ENDINGS):
-                if taken := self._taken(ending):
+                if taken := self._try(ending):
                     self.scenario = taken
                     # A healthy ending has many needless steps, so shrink it before comparing.
                     self._simplify()
@@ -81,12 +84,12 @@ class StepShrinker:
             self.scenario = best
 
     def _sort(self) -> None:
-        """Order the steps phase by phase, as far as the failure allows."""
+        """Group the steps by phase of the protocol, for readability, while the run still fails."""
         for _ in range(MAX_SWAPS):
             order = StepOrder(run_steps(self.scenario, recovers=False).kernel)
             steps = steps_of(self.scenario)
             for places in chain(order.swaps(), [order.sorted()]):
-                taken = self._taken(with_steps(self.scenario, (steps[place] for place in places)))
+                taken = self._try(with_steps(self.scenario, (steps[place] for place in places)))
                 if taken is not None and taken != self.scenario:
                     self.scenario = taken
                     break
@@ -100,8 +103,8 @@ class StepShrinker:
         while True:
             # The pass restarts after each success, so skip as many candidates as were refused.
             for candidate in islice(simpler(self.scenario), refused, None):
-                taken = self._taken(candidate)
-                self._tell(name)
+                taken = self._try(candidate)
+                self._on_run(name)
                 if taken is not None and _size(taken) < _size(self.scenario):
                     self.scenario = taken
                     break
@@ -109,11 +112,11 @@ class StepShrinker:
             else:
                 return self.scenario is not before
 
-    def _taken(self, candidate: Scenario, *, recovers: bool = False) -> Scenario | None:
-        """Run a candidate, and return it with only the steps that were taken up to the failure;
-        None if it is invalid or doesn't fail alike. With ``recovers``, a healthy network continues
-        the run."""
-        checkpoint()
+    def _try(self, candidate: Scenario, *, recovers: bool = False) -> Scenario | None:
+        """Run a candidate, and return it without the steps that were skipped or came after the
+        failure. Return None if it is invalid or doesn't fail in the same way. With ``recovers``, a
+        healthy network continues the run after the last step."""
+        checkpoint()  # raises Abandoned after Ctrl-C or the deadline
         if self._budget.left_s <= 0:
             raise Abandoned
         assert candidate.schedule is not None
@@ -130,6 +133,7 @@ class StepShrinker:
             self._rejected.add(digest)
             return None
         taken = scenario_of(finished.kernel)
+        # A run records the time of each step. Drop the times again if the candidate had none.
         has_times = recovers or any(step.at is not None for step in steps_of(candidate))
         return taken if has_times else next(without_times(taken))
 
@@ -143,7 +147,8 @@ def _size(scenario: Scenario) -> tuple[int, ...]:
         len(schedule.byzantine),
         len(scenario.validators),
         len(schedule.steps),
-        # Prefer early indexes and rounds, the first of equal messages, and genuine messages.
+        # Prefer low sequence numbers and views, the first of several equal messages, and messages
+        # that are not forged.
         sum(name.index + name.round + name.number + name.lie for name in names),
         sum(step.at is not None for step in schedule.steps),
         # ``torn`` is how much of an unsynced write survives a crash.

@@ -31,10 +31,15 @@ Row = TypeVar("Row", ChangedBalance, Cost)
 
 
 def compare(
-    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, found: Causes, join: Join
+    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, causes: Causes, join: Join
 ) -> Changes:
-    """The differences between two runs; ``context`` belongs to the disturbed one."""
-    table, differences = join.table, found.differences
+    """Return the differences between the two runs.
+
+    ``context`` describes the disturbed run. ``causes`` has the receipts that differ, each with its
+    cause, and ``join`` matches up the settlements of the two runs.
+    """
+    table, differences = join.table, causes.differences
+    # A key is (account, asset, partition), and `moved` is the net change of that balance.
     balances = [
         ChangedBalance(
             party=table.owner(key[0]),
@@ -50,6 +55,8 @@ def compare(
     ]
     costs = _costs(balances, join)
     assets = {cost.asset for cost in costs} | {balance.asset for balance in balances}
+    # In a race, two purchases competed for the last room under a limit on a security's holders,
+    # and the faults changed which of them succeeded.
     races = [
         Race(
             series=winner.series,
@@ -57,7 +64,7 @@ def compare(
             loser=table.owner(loser.account),
             cause=cause,
         )
-        for winner, loser, cause in found.races[:MAX_ROWS]
+        for winner, loser, cause in causes.races[:MAX_ROWS]
         if table.owner(winner.account) != table.owner(loser.account)
     ]
     return Changes(
@@ -75,7 +82,7 @@ def compare(
 
 def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
     codes = pair.undisturbed.code, pair.disturbed.code
-    if pair.is_deal:
+    if pair.is_deal:  # a trade or the like, which spans several transactions
         codes = codes[0] or "not settled", codes[1] or "not settled"
     return ChangedReceipt(
         party=pair.step.party,
@@ -89,6 +96,7 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
 
 
 def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
+    """Return what each party gained, lost or received late in each asset because of the faults."""
     differences, delayed = Counter[Holding](), join.received_later
     for balance in balances:
         differences[balance.party, balance.asset] += balance.disturbed - balance.undisturbed
@@ -109,7 +117,8 @@ def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
 
 
 def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
-    """Selects up to ``MAX_ROWS`` rows, taking the largest of each asset in turn."""
+    """Select up to ``MAX_ROWS`` rows: the largest of each asset, then the second largest of each,
+    and so on. Amounts of different assets can't be compared directly."""
     counts = Counter[str]()
 
     ranked = []

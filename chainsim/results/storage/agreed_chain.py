@@ -1,4 +1,7 @@
-"""The chain that honest validators agreed on; old blocks are spilled to a temporary file."""
+"""Collects the blocks that honest validators executed in a run, for its checks and results.
+
+A long run has more blocks than fit in memory, so old ones are moved to a temporary file.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from chainsim.support.system.descriptors import read_at
 from nodes.block import Block
 
 KEPT: Final = 5_000
-"""Old blocks are moved to the file until those in memory hold at most this many requests and votes:
-about 15 MB."""
+"""The requests and votes that stay in memory (about 15 MB). Once there are twice as many, old
+blocks are moved to the file."""
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 
@@ -62,7 +65,7 @@ class AgreedChain(Sequence[Block]):
         """Moves the older half of the blocks in memory to the file."""
         if self._file is None or self._writer_pid != os.getpid():
             self._writer_pid = os.getpid()
-            self._file = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - lives on
+            self._file = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - closed below
             weakref.finalize(self, _close, self._file)
         while self._size > self._kept:
             height = self._in_memory.popleft()

@@ -2,7 +2,8 @@
 
 A *steady load* is a workload that offers requests at a fixed rate. If the network falls behind, a
 *trial* can test a suspected bottleneck: it runs an overload again with one setting doubled or
-halved, which is called a *relief*.
+halved, which is called a *relief*. These structs are part of a run's summary, and the manual is
+generated from their docstrings. Names ending in ``_ppm`` are in parts per million.
 """
 
 from fractions import Fraction
@@ -150,19 +151,20 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def counted_per_hour(self) -> int:
-        """The results divided by the load's length. The last arrival's interval may reach past the
-        end, which must not raise the rate above the offer."""
+        """The rate of results over the load's length. It is capped at the offered rate, which it
+        could otherwise exceed, since a load has one more arrival than it has complete intervals."""
         return min(self.offered_per_hour, round(Fraction(self.results * HOUR_US, self.length_us)))
 
     @property
     def was_served_slowly(self) -> bool:
-        """Whether a load without a verdict, such as a spike, built up a backlog."""
+        """Whether a load that got no verdict in ``keeps_up``, such as a short spike, was served
+        more slowly than it arrived."""
         return self.keeps_up is None and 0 < (self.served_per_hour or 0) < self.counted_per_hour
 
     @property
     def metered_us(self) -> tuple[int, int] | None:
-        """The period whose bottleneck explains the shortfall; None if there is none to explain,
-        or if faults explain it."""
+        """The period in which to measure the bottleneck. None if the network kept up, or fell
+        behind because of faults."""
         if self.behind_us is None or self.delay in ("outage", "absent-client"):
             return None
         return second_half(*self.behind_us)

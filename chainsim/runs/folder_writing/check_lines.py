@@ -1,4 +1,7 @@
-"""Converts the results of a run's checks to the plain records ("lines") of its saved summary."""
+"""Converts the results of a run's checks to the plain records ("lines") of its saved summary.
+
+A *check* tests one property of a run, such as agreement. Each violation is a *finding*.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from chainsim.users_protocols.timeline.steps import claimed_value
 
 
 def check_line(check: CheckResult) -> CheckLine:
-    """A check's verdict, with a selection of its findings."""
+    """A check's verdict, with some of its findings and the number of those left out."""
     listed = tuple(
         FindingLine(
             at_us=f.at_us,

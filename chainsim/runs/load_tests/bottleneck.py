@@ -1,9 +1,10 @@
-"""Names the setting that limits a run's throughput, or else describes what was busiest.
+"""Finds out why a network fell behind a load: the setting that limits it, or the busiest resource.
 
-Meters on CPUs and links suggest *candidates*: settings that may be the limit, each with a *sign*,
-the measurement that points to it. A setting is called the limit only if a *trial* has shown that
-*relieving* it (doubling a capacity or halving a cost) helps. Without a trial, a ``Bottleneck``
-lists the candidates, and a ``--vary`` option with which the user can test one.
+A *load* is a workload that sends requests at a steady rate. Meters on CPUs and links suggest
+*candidates*: settings that may be the limit. Each has a *sign*, the text of the measurement that
+points to it. A setting is called the limit only after a *trial*: a short extra run in which the
+setting is *relieved* (a capacity doubled or a cost halved) and throughput rises. Without a trial,
+a ``Bottleneck`` lists the candidates, and a ``--vary`` option with which the user can test one.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.overrides import for_shell
 
 CAPPED_PERCENT: Final = 90
-"""A network that serves this percentage of the offered load might serve more of a higher one."""
+"""If a trial serves this percentage of the offered load, its rate is reported as "at least"."""
 
 
 def with_bottlenecks(
@@ -43,14 +44,16 @@ def with_bottlenecks(
     *,
     may_try: bool = True,
 ) -> tuple[ServedLoad, ...]:
-    """Adds a bottleneck to each load of a finished run that needs one. ``known`` maps the periods
-    that were already metered to their bottlenecks. With ``may_try``, the first load of a load test
-    gets a trial."""
+    """Returns the loads of a finished run, with a bottleneck for each that fell behind.
+
+    ``known`` has the bottlenecks of the (start, end) periods that were metered during the run; for
+    any other period, the run is repeated. With ``may_try``, a load test's first load gets a trial.
+    """
     bottlenecks, completed = dict(known), []
-    for place, load in enumerate(loads):
+    for index, load in enumerate(loads):
         period, bottleneck = load.metered_us, load.bottleneck
-        if place == 0 and scenario.load_test and load.behind_us and load.delay != "absent-client":
-            # An overload can itself stop the service, so a load test examines an outage too.
+        if index == 0 and scenario.load_test and load.behind_us and load.delay != "absent-client":
+            # Unlike `metered_us`, this covers outages too, since an overload can cause one.
             period = second_half(*load.behind_us)
             if may_try:
                 bottleneck = by_trial(scenario, load, progress) or bottleneck
@@ -138,7 +141,7 @@ def _signs(candidates: Sequence[Candidate], busiest: Use | None) -> str:
 
 
 def _advice(candidates: Iterable[Candidate]) -> str:
-    """The clause with the option that tests the first candidate; empty if none is a number."""
+    """Advice on how to test the first candidate that has a numeric value; empty if none has."""
     first = next((candidate for candidate in candidates if candidate.value), None)
     if first is None:
         return ""
@@ -147,7 +150,7 @@ def _advice(candidates: Iterable[Candidate]) -> str:
 
 
 def _gain(relief: Relief) -> str:
-    """Words the throughput that a relief gained."""
+    """Describes the throughput before and after a setting was relieved."""
     is_capped = 100 * relief.after_per_hour >= CAPPED_PERCENT * relief.offered_per_hour
     after = min(relief.after_per_hour, relief.offered_per_hour)
     before = f"about {per_second(relief.before_per_hour)}" if relief.before_per_hour else "nothing"

@@ -1,10 +1,13 @@
-"""Follows changes of the validator set (*seats*) from their last receipt until they take effect.
+"""Tracks changes of the validator set until they take effect.
 
-They come from a scenario's actions (*verbs*) ``admit``, ``expel`` and ``revoke`` (of a licence).
+A scenario changes the set with the actions (*verbs*) ``admit``, ``expel`` and ``revoke`` (of a
+licence). A ``VerbRun`` is one such action in progress, and its *steps* are its transactions. A
+*seat* is a place in the validator set, and the type ``Seat`` names the outcome of a change.
 
-The ledger takes one change of the validators at a time, and puts it in force some blocks later. A
-newcomer can vote only once it has also fetched the state. If the next change went ahead before
-that, the network would briefly tolerate one failure less.
+A verb is not over when its last transaction succeeds. The ledger puts the change in force some
+blocks later, and a newcomer can vote only once it has also fetched the state. If the next change
+went ahead before that, the network would briefly tolerate one failure less. So the dispatcher,
+which sends the scenario's transactions, holds the next change back until this one has an outcome.
 """
 
 from __future__ import annotations
@@ -31,22 +34,28 @@ class SeatChanges:
         effects: list[Effect],
         on_decided: Callable[[int, VerbRun, Seat], None],
     ) -> None:
-        """Alarms are appended to ``effects``."""
+        """``permissions`` mirrors the ledger's list of validators. ``patience_us`` is how long
+        other actions wait for a newcomer's node. Requests to be woken (``Alarm``) are appended to
+        ``effects``, and ``on_decided(now_us, run, outcome)`` is called when a verb ends."""
         self._permissions: Final = permissions
         self._patience_us: Final = patience_us
         self._effects: Final = effects
         self._on_decided: Final = on_decided
         self.pending: Final[dict[VerbRun, int | None]] = {}
-        """The verbs, each with the time since when it waits only for its node to catch up."""
+        """The verbs that are taking effect. An admission whose seat is in force maps to the time at
+        which it began to wait for the new node to catch up; all others map to None."""
         self.queued: Final[dict[DispatchStep, None]] = {}
-        """The held changes of seats, which the next review examines again."""
+        """An ordered set of the changes that are held back, for the dispatcher to retry."""
         self._probes: Final[set[tuple[NodeId, int]]] = set()
+        """The (client, time of the last block) of each empty transaction, so that a client sends
+        only one after each block."""
         self._entered: Final[dict[NodeId, Sequence]] = {}
         """For each node, the block with which it entered its latest epoch."""
 
     def begin(self, now_us: int, run: VerbRun) -> None:
         """Follow a verb whose last transaction has succeeded."""
         last = run.steps[-1]
+        # A placeholder step that is never sent. Later steps wait for it until the verb has ended.
         run.taking_effect = DispatchStep(last.client, last.plan, last.index)
         self.pending[run] = None
         self.review(now_us)
@@ -63,7 +72,7 @@ class SeatChanges:
                 self._decide(now_us, run, seat)
 
     def queue(self, now_us: int, step: DispatchStep) -> None:
-        """Keep a change of seats until the ledger can take another."""
+        """Hold a change back until the ledger can take another."""
         self.queued[step] = None
         self._ask_for_block(now_us, step)
 
@@ -78,10 +87,10 @@ class SeatChanges:
             self._effects.append(Alarm(now_us, "probe", step))
 
     def hasten(self, now_us: int, expulsion: VerbRun) -> None:
-        """Keep admissions that are stuck from holding up an expulsion.
+        """Prevent admissions that are stuck from holding up ``expulsion``.
 
-        An absent newcomer that is to be expelled is no longer awaited, and the expulsion is
-        examined again when it may pass other admissions.
+        If it expels a newcomer whose node has not caught up, that admission ends now. If it waits
+        for other verbs, it is retried after ``patience_us``, when it may overtake admissions.
         """
         for run in list(self.pending):
             if run.taking_effect and run.taking_effect.absent == expulsion.verb.spec.expel:
@@ -94,7 +103,8 @@ class SeatChanges:
                 self._effects.append(Alarm(until_us, "catch-up"))
 
     def may_pass_admissions(self, now_us: int, run: VerbRun) -> bool:
-        """Whether a verb is an expulsion that has waited long enough, and leaves enough seats."""
+        """Whether ``run`` is an expulsion that may overtake unfinished admissions: it has waited
+        long enough, and the validator set will still have its minimum size."""
         if not run.verb.spec.expel or now_us < run.steps[0].plan.at_us + self._patience_us:
             return False
         return len(self._permissions.register.members) > FEWEST
@@ -108,6 +118,7 @@ class SeatChanges:
         node = run.verb.spec.subject
         register = self._permissions.register
         if node in register.members:
+            # LAPSED: the firm lost only a no-objection certificate, which leaves its seat alone.
             has_lapsed = run.verb.spec.revoke and register.licence(node) == "LAPSED"
             return "untouched" if has_lapsed else "kept"
         if not run.had_seat:
@@ -137,6 +148,7 @@ class SeatChanges:
         elif now_us >= since_us + CATCH_UP_US:
             return "unused"
         elif now_us >= since_us + self._patience_us and run.taking_effect:
-            # Changes of seats go on waiting, but the market no longer waits behind them.
+            # Marking the node as absent lets payments and trades go ahead. Only other changes of
+            # the validator set keep waiting for it.
             run.taking_effect.absent = node
         return None

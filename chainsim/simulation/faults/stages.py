@@ -1,7 +1,9 @@
-"""Runs a ``stage`` fault, which is one step of a scripted schedule of network cuts.
+"""Runs a ``stage`` fault: one phase of a script that steers a protocol by closing network links.
 
-A stage closes the links of some validators, and may wait for a *cue*: an election or a decision. It
-can then allow the validators a number of *steps* (disk writes) each, before it cuts them off too.
+A series of stages can force a rare order of events, such as "let one leader be elected, and cut it
+off after one write". Each stage closes the links of some validators. It may then wait for a *cue*:
+an election or a decision. After that, it can allow the validators a number of *steps* (disk
+writes) each, before it closes the links to them too.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from consensus.declaration import LEADER_ELECTED
 from scenarios.faults.primitives import Gate
 
 CUES: Final = {LEADER_ELECTED: "election", "new-view-entered": "election", "committed": "decision"}
-"""Maps protocol milestones to the ``cue`` values that a ``stage`` fault can wait for."""
+"""Maps the events that replicas report to the ``cue`` values that a stage can wait for."""
 
 
 class Cues:
@@ -39,8 +41,12 @@ class Cues:
 
 
 class ActiveStage:
-    """Tracks the links that an active ``stage`` fault has closed. It calls ``on_closed`` after
-    closing more links, and ``on_cue`` with the time at which the stage should end."""
+    """Tracks the links that an active ``stage`` fault has closed.
+
+    ``window`` is the fault's period of activity, and its ``Gate`` has the stage's settings.
+    ``on_closed`` is called after more links were closed, and ``on_cue`` with the time at which the
+    stage should end.
+    """
 
     def __init__(
         self,
@@ -59,7 +65,8 @@ class ActiveStage:
         self._steps_left: dict[int, int] = {}
         """Host index -> the disk writes that the validator may still make before it is cut off."""
         validators = world.validators
-        window.links, window.touched.why = [], gate.IDLE
+        window.links = []
+        window.touched.why = gate.IDLE  # the explanation to give if the fault has no effect
         if gate.direction != "in":
             self._close(window.hosts, validators)
         if gate.direction != "out":
@@ -96,6 +103,7 @@ class ActiveStage:
             self._close(world.validators, limited)
 
     def _close(self, senders: Iterable[SimHost], receivers: Iterable[SimHost]) -> None:
+        """Add the links from ``senders`` to ``receivers`` to those that the fault blocks."""
         [(_, rule)], links = self._window.rules, self._window.links
         assert links is not None
         links += [

@@ -67,8 +67,10 @@ ALWAYS_OPEN: Final = Horizon()
 def horizon_of(
     scenario: Scenario, years: int | None, market_hours: object, business_days: int | None
 ) -> Horizon:
-    """The years to project costs over, from the scenario's first business day. By default, and
-    without opening hours, that is 365 days of constant load. Raises ``Refused``."""
+    """Build the horizon from the command's options, starting at the scenario's first business day.
+
+    Without options or opening hours, it is ``ALWAYS_OPEN``. Raises ``Refused``.
+    """
     hours = hours_of(scenario)
     if years is None and market_hours is None and business_days is None and hours is None:
         return ALWAYS_OPEN

@@ -1,9 +1,13 @@
-"""Invariants about the answers that a replica would give to a lagging peer (rules 17, 22 and 32).
+"""Self-checks of the answers that a replica would give to a peer that has fallen behind.
 
-In a run, f other members answer too, and the peer asks again, so a wrong answer only costs time or
-bandwidth and would go unnoticed. Here an imagined peer questions a copy of the replica (the
-*source*), in whatever state it has reached. Each function in ``_CONVERSATIONS`` plays one such
-exchange, and yields a description of each wrong answer; its docstring states the right behaviour.
+Such a peer reports its progress in a STATUS message once per *status interval*, and other members
+send it the blocks or the state that it lacks. A wrong answer would go unnoticed in a run, because f
+other members answer too and the peer asks again. So these checks let an imagined peer question a
+copy of the replica (the *source*), in whatever state the run has brought it to.
+
+Each function in ``_CONVERSATIONS`` plays one exchange with a peer at ``height``. Its docstring
+states the right behaviour, and it yields a description of each wrong answer. Rule numbers refer to
+consensus/pbft/README.md.
 """
 
 from __future__ import annotations
@@ -26,12 +30,14 @@ from consensus.messages import Checkpoint, FetchState, Message, State, StateProo
 from consensus.types import NodeId, Sequence
 
 _SIGNED: Final = b"signed"
+"""A dummy signature. The messages go straight to handlers that come after the signature check."""
 
 
 class _Peer:
     """An imagined member, and a copy of the replica that has not heard from it yet."""
 
     def __init__(self, core: Core) -> None:
+        # Copy the parts that answering would change, so that the real replica is not affected.
         source: Any = copy(core)
         source.catch_up, source.transfer = type(core.catch_up)(source), StateTransfer(source)
         source.catch_up.resend = source.catch_up.fetch_missing = lambda *_statuses: None
@@ -47,7 +53,8 @@ class _Peer:
         self.source.out = []
 
     def report(self, executed: Sequence, *, after: int = 1, **fields: Any) -> None:
-        """Send a STATUS ``after`` so many intervals; other fields default to the source's."""
+        """Wait ``after`` status intervals, then send the source a STATUS. Unless ``fields`` say
+        otherwise, the peer's view and stable checkpoint are the same as the source's."""
         self.wait(after)
         source = self.source
         head = *self._origin, source.view, source.active, source.stable, executed
@@ -55,12 +62,12 @@ class _Peer:
         source.catch_up.on_status(replace(status, **fields))
 
     def fetch(self, sequence: Sequence, path: str, *, after: int = 1) -> None:
-        """Send a FETCH-STATE ``after`` so many intervals."""
+        """Wait ``after`` status intervals, then ask the source for the piece of state ``path``."""
         self.wait(after)
         self.source.transfer.on_fetch_state(FetchState(*self._origin, sequence, path, _SIGNED))
 
     def await_block(self, *, after: int) -> None:
-        """Let the source execute another block ``after`` so many intervals."""
+        """Wait ``after`` status intervals, then let the source execute another block."""
         self.wait(after)
         self.source.executed += 1
         self.source.catch_up.feed.executed()
@@ -83,15 +90,17 @@ class _Peer:
 
 
 def wrong_answers(core: Core, choice: int) -> Iterator[str]:
-    """Describe the defects that one conversation shows; the number ``choice`` selects it."""
+    """Play one conversation, and yield its wrong answers. ``choice`` is an arbitrary number, from
+    which the conversation and the peer's height are derived."""
     if core.others and core.store is not None:
-        choice, place = divmod(choice, len(_CONVERSATIONS))
+        choice, index = divmod(choice, len(_CONVERSATIONS))
         lowest = max(0, core.stable - core.parameters.window)
         if lowest <= core.executed:
             height = lowest + choice % (core.executed - lowest + 1)
             peer = _Peer(core)
-            yield from _CONVERSATIONS[place](core, peer, height)
-            vars(peer.source).clear()  # it has cycles, and runs pause the garbage collector
+            yield from _CONVERSATIONS[index](core, peer, height)
+            # Break the copy's reference cycles, because the garbage collector is off during a run.
+            vars(peer.source).clear()
 
 
 def _stuck(core: Core, peer: _Peer, height: Sequence, signature: bytes = _SIGNED) -> Iterator[str]:
@@ -124,18 +133,20 @@ def _stuck_observer(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 def _checkpoint(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """A pending CHECKPOINT is resent exactly if two STATUS in a row lack it."""
+    """The source resends its vote for a pending CHECKPOINT only if two consecutive STATUS messages
+    show that the peer lacks it."""
     if core.checkpoints.next_boundary() in core.checkpoints.own:
         # A mask with a bit for every member; the division rounds up.
         everyone = b"\xff" * -(-core.committee.n // 8)
-        for mask, is_owed in (everyone, False), (b"", False), (b"", True), (everyone, False):
+        for mask, expects_resend in (everyone, False), (b"", False), (b"", True), (everyone, False):
             peer.report(height, checkpoints=mask)
-            if peer.got(Checkpoint) != is_owed:
+            if peer.got(Checkpoint) != expects_resend:
                 yield "would not resend its CHECKPOINT exactly when a peer lacks it (rule 17)"
 
 
 def _state(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """A piece of the state is served once per interval, and the state is retained for the asker."""
+    """The source serves a piece of its state at most once per interval. It then keeps that state
+    for ``LEASE_INTERVALS`` (a *lease*), so that the peer can finish its download."""
     assert core.store is not None
     if core.store.piece(core.stable, MANIFEST) is None:
         return
@@ -153,7 +164,8 @@ def _state(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 def _tip(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """A peer near the tip gets each later block once, also new ones, until it falls silent."""
+    """A peer that asks for the newest blocks (``TIP``) gets each of them once. It also gets those
+    that are executed later, until it has been silent for ``FEED_INTERVALS``."""
     if core.executed + 3 - height > min(core.limits.blocks_per_resend, core.limits.batches_ahead):
         return
     peer.fetch(height, TIP)
@@ -177,14 +189,15 @@ def _replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
         if source.out:
             yield "would answer a STATUS that is older than its sender's last (rule 32)"
     if certified is not None:
-        cost = source.finish()[-1:]
+        cost = source.finish()[-1:]  # the last effect counts the signatures verified so far
         source.membership.on_state_proof(StateProof(*core.origin, (certified,)))
         if source.finish()[-1:] != cost:
             yield "would verify the proof of its stable checkpoint again (rule 32)"
 
 
 def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """An idle replica sends no STATUS to a quorum that confirms its state, but does to the others.
+    """An idle source stops sending its STATUS to a quorum of peers that have confirmed its state,
+    but keeps sending it to the other peers.
 
     It sends to everyone again once a peer is ahead, or the confirmations have expired.
     """
@@ -197,7 +210,7 @@ def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
             peer.report(core.executed, after=0, sender=member, slots=slots)
     if peer.await_status() != set(core.others).difference(confirming):
         yield "would not send its idle STATUS to just the peers that haven't confirmed it (rule 17)"
-    if height % 2:
+    if height % 2:  # a coin toss between the two reasons to send again
         peer.wait(VALID_INTERVALS)
     else:
         peer.report(core.executed + 1)
@@ -206,12 +219,14 @@ def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 def _bad_source(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """A source that lacks a state, or forges a piece of it, is not asked for it again."""
+    """When the replica itself downloads a state, it stops asking a member that lacks the state or
+    forges a piece of it."""
     transfer, sources = peer.source.transfer, peer.source.transfer.sources
     transfer.target = Target(height, core.chain)
     for piece, avoided in (b"", sources.without), (b"forged", sources.refused):
         peer.wait(1)
-        sources.asked[MANIFEST] = {core.id: core.now_us}  # only its own key is at hand
+        # The replica plays the bad member too, because it can sign only with its own key.
+        sources.asked[MANIFEST] = {core.id: core.now_us}
         if answer := peer.source.sign(State(*core.origin, height, MANIFEST, piece)):
             transfer.on_state(answer)
             if core.id not in avoided:

@@ -1,4 +1,9 @@
-"""Falsifies the content of its VIEW-CHANGEs, and requests spurious view changes."""
+"""Falsifies the content of its VIEW-CHANGEs, and requests spurious view changes.
+
+This is a behaviour of a Byzantine PBFT validator. An honest replica runs inside the attacker, and
+the class rewrites what that replica sends. It tests whether honest validators verify the proofs in
+a VIEW-CHANGE, and whether one validator can force a view change. Chances are in parts per million.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,8 @@ class BogusViewChange(Rewriter):
     along with a vote or STATUS, so that the next primary has it early.
 
     A forgery omits all prepared certificates, claims a stable checkpoint without a valid proof, or
-    has certificates for the null batch whose votes are forged or repeat the attacker's own. Peers
-    get one common forgery per view, but one message in four is a fresh one.
+    contains invented certificates for the null batch. Peers usually get the same forgery for a
+    view, but one message in four is forged separately.
     """
 
     NEEDS = (ViewChange,)
@@ -50,7 +55,7 @@ class BogusViewChange(Rewriter):
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker
-        done = super().outbound(now_us, effects)
+        outgoing = super().outbound(now_us, effects)
         for message in sent(effects):
             if not isinstance(message, Status | Prepare | Commit):
                 continue
@@ -59,12 +64,13 @@ class BogusViewChange(Rewriter):
                 ahead = 1 if attacker.draws.chance(750_000) else 2 + attacker.draws.below(2)
                 head = (attacker.chain, message.epoch, attacker.id)
                 # This is valid, because stable checkpoint 0 needs no proof.
-                unasked = ViewChange(*head, message.view + ahead, 0, (), ())
-                done.append(Broadcast(attacker.peers, self._unasked(unasked)))
-        return done
+                spurious = ViewChange(*head, message.view + ahead, 0, (), ())
+                outgoing.append(Broadcast(attacker.peers, self._unasked(spurious)))
+        return outgoing
 
     def _unasked(self, message: ViewChange) -> ViewChange:
-        """Sign a spurious VIEW-CHANGE, either valid or falsified."""
+        """Return the signed message to send for a spurious VIEW-CHANGE. For half of the views it is
+        the valid ``message``, which is then remembered in place of a forgery."""
         if message.view not in self._forged and self.attacker.draws.chance(500_000):
             remember(self._forged, message.view, self.attacker.sign(message), MAX_REMEMBERED)
         return self._forgery_for(message)
@@ -82,8 +88,9 @@ class BogusViewChange(Rewriter):
         return self._forged[message.view]
 
     def _invent(self, message: ViewChange) -> ViewChange:
-        """Falsify ``message`` in one of four ways: without certificates, with a false stable
-        checkpoint, or with invented certificates of its own votes or of forged ones."""
+        """Falsify ``message`` in one of four ways: (0) omit its certificates, (1) claim a later
+        stable checkpoint, or invent certificates from (2) the attacker's own vote or (3) votes in
+        other members' names."""
         kind = self.attacker.draws.below(4)
         if kind == 0:
             return self.attacker.sign(message, prepared=())
@@ -99,7 +106,8 @@ class BogusViewChange(Rewriter):
         return self.attacker.sign(message, prepared=invented)
 
     def _proof(self, message: ViewChange, stable: Sequence) -> tuple[Checkpoint, ...]:
-        """An invalid checkpoint proof: that of another sequence, or one own vote repeated."""
+        """Return an invalid proof for the checkpoint ``stable``: either the genuine proof of an
+        earlier checkpoint, or the attacker's own vote repeated until it looks like a quorum."""
         attacker = self.attacker
         if message.checkpoints and attacker.draws.chance(500_000):
             return message.checkpoints

@@ -1,11 +1,12 @@
-"""Every single change that can be made to a message, found from its declared fields.
+"""Corrupts one field of a message, for a Byzantine validator that tests its peers' validation.
 
-A change is written ``type.field=value``, like ``commit.epoch=next`` or
-``view-change.checkpoints.sequence=older``. Fields of nested structs and of list items have a name
-of their own each, so new message types and protocols need no code here.
+A *change* is written ``type.field=value``. For example, ``commit.epoch=next`` adds one to the epoch
+of a COMMIT, and ``view-change.checkpoints.sequence=older`` reaches into a nested message.
+``changes_of`` lists all possible changes from a message type's declared fields, so new message
+types and protocols need no code here. ``changed`` applies one of them.
 
-The available fields depend on the protocol. A sweep enables up to a sixteenth of all changes at
-once, and shrinking keeps those that the failure needs.
+A random search enables up to a sixteenth of all changes at once. After a failure, it shrinks them
+to those that the failure needs.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ def changes_of(kind: Any) -> tuple[str, ...]:
     names: dict[str, None] = {}
 
     def visit(declared: inspect.Type, name: str) -> None:
-        # No encoding gives an empty tuple for one of fixed length.
+        # Skip an optional tuple of fixed length: "empty" would make it (), which can't be encoded.
         options = getattr(declared, "types", ())
         has_pair = any(isinstance(option, inspect.TupleType) for option in options)
         if name != tag and not has_pair:
@@ -101,20 +102,20 @@ def changed(
     """
     name, _, value = change.partition("=")
     path = tuple(name.split(".")[1:])
-    far = attacker.committee.n  # a later view has the same primary
+    far = attacker.committee.n  # the offset for "far"; view + n has the same primary
     if path[-1].endswith("_us"):
         far = attacker.parameters.clock_drift_us + 3 * attacker.parameters.request_timeout_us
 
-    def instead(before: Any) -> Any:
+    def corrupt(before: Any) -> Any:
         if value in (ANOTHER, OLDER):
             return _read(others if value == ANOTHER else own, path)
         return _replacement(before, value, attacker.committee.ids, far)
 
     try:
-        done: Message = _with(message, path, instead, attacker)
-    except (LookupError, AttributeError):  # an empty list, nothing there, or no such donor
+        forged: Message = _alter(message, path, corrupt, attacker)
+    except (LookupError, AttributeError):  # an empty list, an absent field, or no message to copy
         return None
-    return None if done == message else done
+    return None if forged == message else forged
 
 
 def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
@@ -140,31 +141,32 @@ def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any
     return None
 
 
-def _with(
-    value: Any, path: tuple[str, ...], instead: Callable[[Any], Any], attacker: Attacker
+def _alter(
+    value: Any, path: tuple[str, ...], corrupt: Callable[[Any], Any], attacker: Attacker
 ) -> Any:
-    """A copy of ``value`` whose field at ``path`` is replaced by ``instead(old value)``."""
+    """A copy of ``value`` whose field at ``path`` is replaced by ``corrupt(old value)``."""
     if not path:
-        return instead(value)
+        return corrupt(value)
     if isinstance(value, tuple):
-        place, rest = _place(value, path, attacker)
-        return (*value[:place], _with(value[place], rest, instead, attacker), *value[place + 1 :])
+        place, rest = _pick_item(value, path, attacker)
+        return (*value[:place], _alter(value[place], rest, corrupt, attacker), *value[place + 1 :])
     name = path[0]
     before = getattr(value, name)
-    after = _with(before, path[1:], instead, attacker)
+    after = _alter(before, path[1:], corrupt, attacker)
     fields = {name: after}
     if "digest" in value.__struct_fields__ and getattr(before, "digest", None) == value.digest:
         fields["digest"] = getattr(after, "digest", value.digest)  # match the new batch
-    done = msgspec.structs.replace(value, **fields)
+    copy = msgspec.structs.replace(value, **fields)
     is_own = isinstance(value, Message) and value.sender == attacker.id
-    return attacker.sign(done) if is_own and path != (SIGNATURE,) else done
+    return attacker.sign(copy) if is_own and path != (SIGNATURE,) else copy
 
 
-def _place(
+def _pick_item(
     items: tuple[Any, ...], path: tuple[str, ...], attacker: Attacker
 ) -> tuple[int, tuple[str, ...]]:
     """Return the index of the item to alter in ``items``, and the rest of ``path``. In a list,
     prefer an item that the attacker can re-sign, else the last."""
+    # Plain values form a tuple of fixed length, and the path names a position in it.
     if not isinstance(items[-1], msgspec.Struct | tuple):
         return int(path[0]), path[1:]
     own_indexes = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]

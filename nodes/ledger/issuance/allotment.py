@@ -1,14 +1,14 @@
 """Computes how much of a bond auction each competitive bid gets.
 
 The *cut-off* is the lowest accepted price. Bids above it are filled. (If bids are rates, the
-negated rate takes the place of the price.) If the rest isn't enough for all bids at the cut-off,
-they share it in multiples of a rounding *step*, in the order of ``rank``:
+negated rate takes the place of the price.) If the remaining amount isn't enough for all bids at the
+cut-off, they share it in multiples of a rounding *step*, in the order of ``rank``:
 
-- Bids of at most one step are filled completely, while the rest lasts.
-- The others share what remains in proportion to their size. Each share is rounded to the nearest
-  step, half up. It is then limited to the bid and to the whole steps that are left.
-- From rules version 3, if less than one step remains for each of them, they share it in
-  denominations instead of steps.
+- Bids of at most one step are filled completely, while the amount lasts.
+- The larger bids share what remains in proportion to their size. Each share is rounded to the
+  nearest step, half up. It is then limited to the bid and to the whole steps that are left.
+- If there is less than one step for each larger bid, the bond's denomination serves as the step.
+  This applies from version 3 of the ledger's rules.
 
 So the total never exceeds the amount, and rounding may leave some of it unsold.
 """
@@ -58,9 +58,10 @@ def fine_step(series: Series, rules: RuleSet) -> int:
 
 def non_competitive_ceiling(genesis: Genesis, series: Series) -> Ceiling:
     """The size limit for a series' non-competitive bids: its instrument's, else the chain's."""
-    policies, own = genesis.policies, auction_rules(series).non_competitive
-    ceiling = own or Ceiling(policies.ncb_share_e4, policies.ncb_floor, policies.ncb_limit)
-    if series.currency == (PKR if own else genesis.currency):
+    policies, specific = genesis.policies, auction_rules(series).non_competitive
+    ceiling = specific or Ceiling(policies.ncb_share_e4, policies.ncb_floor, policies.ncb_limit)
+    # An instrument's floor and limit are in PKR, and the chain's are in its home currency.
+    if series.currency == (PKR if specific else genesis.currency):
         return ceiling
     # The bounds are amounts of another currency, so only the percentage applies.
     return Ceiling(ceiling.share_e4, 0, MAX_AMOUNT)
@@ -87,19 +88,20 @@ def allot(
 ) -> dict[int, int]:
     """Allot ``amount`` to the bids, and return the non-zero face values by bid number.
 
-    Raises ``ValueError`` if the bids above the cut-off already exceed ``amount``.
+    ``unit`` is the result of ``fine_step``. Raises ``ValueError`` if the bids above the cut-off
+    already exceed ``amount``.
     """
     ranked = sorted(bids, key=rank)
     above = [bid for bid in ranked if bid.price_e4 > cutoff_e4]
-    at = [bid for bid in ranked if bid.price_e4 == cutoff_e4]
+    marginal = [bid for bid in ranked if bid.price_e4 == cutoff_e4]
     left = amount - sum(bid.amount for bid in above)
     if left < 0:
         raise ValueError("bids above the cut-off exceed the amount")
     given = {bid.number: bid.amount for bid in above}
-    if sum(bid.amount for bid in at) <= left:
-        given.update((bid.number, bid.amount) for bid in at)
+    if sum(bid.amount for bid in marginal) <= left:
+        given.update((bid.number, bid.amount) for bid in marginal)
     else:
-        given.update(_at_cutoff(at, left, step, unit or step))
+        given.update(_at_cutoff(marginal, left, step, unit or step))
     return {number: share for number, share in given.items() if share}
 
 

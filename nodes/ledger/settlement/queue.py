@@ -4,7 +4,10 @@
 
 A queued payment reserves nothing. ``queue_cycle`` settles and expires payments at the end of a
 block. The queue's size is limited, so ``enter`` and ``leave`` count what waits in it, for each
-party and in total. Matched trades (see ``matching``) count too.
+party and in total. Trades that wait for funds (see ``matching``) count too.
+
+Each transaction type has a struct and a function that executes it. The struct's upper-case
+attributes tell other code how to describe and classify the type; see ``Body``.
 """
 
 from __future__ import annotations

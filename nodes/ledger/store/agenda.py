@@ -1,8 +1,11 @@
 """Tracks which queued payments and trades may settle now, so that blocked ones are skipped.
 
-A queued payment or matched trade that can't settle sleeps until an entry that blocks it changes.
-The agenda is a cache: it isn't hashed, and a new one has everything awake. Waking too much only
-costs time. It learns only of committed writes, so a refused transaction leaves no trace in it.
+Retrying every waiting payment and trade after each transaction would be slow. So one that can't
+settle *sleeps* on the entries of the ledger's state that block it. For example, a trade that lacks
+cash sleeps on the buyer's balance. It *wakes*, and is retried, once that balance is high enough.
+
+The agenda is only a cache: it isn't hashed, and a new one has everything awake. Waking too much
+only costs time. It learns only of committed writes, so a refused transaction leaves no trace in it.
 """
 
 from __future__ import annotations
@@ -20,7 +23,8 @@ from nodes.ledger.values.market_records import Instruction, Payment
 from nodes.ledger.values.records import Balance, Day
 
 Blockers: TypeAlias = Mapping[Key, int]
-"""The state keys that block a payment or trade, each with the value it needs (0: any change)."""
+"""The state keys that block a payment or trade, each with the ``level`` that its entry must reach.
+0 means that any change of the entry may help."""
 WAITING: Final = ("QUEUED", "MATCHED")
 
 
@@ -39,12 +43,13 @@ class Agenda:
         self.unseen: Final = set(waiting)
         """The keys that may have changed since the last ``update``."""
         self.payments: Final = QueueRules()
+        """The payment queues, which decide for themselves which awake payment is next."""
         self._items: Final[dict[Key, Payment | Instruction]] = {}
         self._awake: Final[SortedList[tuple[int, Key]]] = SortedList()
-        """The trades to retry, keyed by their order of arrival."""
+        """The (arrival number, key) of each trade to retry."""
         self._blockers: Final[dict[Key, Blockers]] = {}
         self._sleepers: Final[dict[Key, list[tuple[int, Key]]]] = {}
-        """The blocked payments and trades by blocking state key, sorted by the value they need."""
+        """For each blocking state key, the sorted (needed level, key) of all that sleep on it."""
 
     def __len__(self) -> int:
         return len(self._items)
@@ -61,6 +66,7 @@ class Agenda:
                     self._add(key, value, get)
             if self._sleepers:
                 self._wake(key, level(value))
+                # A sleeper may also wait for a change in an index that lists this entry.
                 for index, _ in groups_of(key, value) if value is not None else ():
                     self._wake(index, 0)
 
@@ -69,7 +75,7 @@ class Agenda:
         return bool(self._awake)
 
     def would_wake(self, blocker: Key, reached: int) -> bool:
-        """Whether a payment or trade is retried once an entry changes to this ``level``."""
+        """Whether anything would wake if the entry ``blocker`` rose to the level ``reached``."""
         sleepers = self._sleepers.get(blocker)
         return sleepers is not None and sleepers[0][0] <= reached
 
@@ -131,5 +137,5 @@ class Agenda:
 
 def _number(item: Payment | Instruction) -> int:
     """The position of a payment or trade in the order of arrival."""
-    assert item.arrival, "it waits"
+    assert item.arrival, "a waiting payment or trade has an arrival"
     return item.arrival.number

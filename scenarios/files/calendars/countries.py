@@ -2,7 +2,8 @@
 
 The dates come from the third-party ``holidays`` package. They replace the name when a scenario
 loads, so a stored run doesn't depend on the package's version. The user is warned where the package
-may lack days on which banks close.
+may lack days on which banks close. Such remarks go into the calendar's ``FileSummary``: a
+``caution`` is printed only if its days fall within the run, and a ``warn`` always.
 """
 
 from __future__ import annotations
@@ -47,9 +48,12 @@ def named_holidays(
     meanings: Meanings,
     weekends: Weekends | None = None,
 ) -> list[date]:
-    """The holidays of ``country:CODE[-REGION]`` or ``market:CODE``, from the year before
-    ``first_year``. Warnings go to ``summary``, and the weekend to ``weekends``.
-    Raises ``FileError``."""
+    """Return the holidays of ``country:CODE[-REGION]`` or ``market:CODE``, starting in the year
+    before ``first_year``. Raises ``FileError``.
+
+    The calendar's weekend days are added to ``weekends``. ``meanings.bank_holidays`` says whether
+    days on which only banks close count too; they do in scenario files of schema 3 or later.
+    """
     if not EARLIEST_YEAR <= first_year <= LATEST_YEAR:
         return []  # validation reports calendar.start
     is_country = name.startswith("country:")
@@ -57,10 +61,10 @@ def named_holidays(
     # The package's own warnings are silenced; warn_of_missing_years reports gaps in any calendar.
     with warnings.catch_warnings(action="ignore"):
         calendar = _calendar(name, years)
-        further = further_bank_holidays(calendar) if is_country else {}
+        banking = further_bank_holidays(calendar) if is_country else {}
         possible = possible_bank_holidays(calendar) if is_country else {}
         estimated = [entry for entry in estimates(calendar).items() if entry[0].year >= first_year]
-    days = sorted(whole_days(calendar) | (further if meanings.bank_holidays else {}))
+    days = sorted(whole_days(calendar) | (banking if meanings.bank_holidays else {}))
     if not any(day.year == first_year for day in days):
         known = f"{calendar.start_year} to {calendar.end_year}"
         raise FileError(f"{name} has no holidays in {first_year}; it covers {known}")
@@ -77,9 +81,9 @@ def named_holidays(
         closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
         weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
     warn_of_missing_years(calendar, years, summary)
-    if not meanings.bank_holidays and (example := _example(further, first_year)):
+    if not meanings.bank_holidays and (example := _example(banking, first_year)):
         text = f"banks also close on days that stay open here, such as {example}"
-        summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", further)
+        summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", banking)
     if example := _example(possible, first_year):
         text = f"banks may also close on optional or government holidays, such as {example}"
         summary.caution(
@@ -91,20 +95,20 @@ def named_holidays(
 
 
 def _example(days: Named, first_year: int) -> str:
-    """The date and name of the first of some holidays from a year on; empty if there is none."""
+    """Describe the first of ``days`` in or after ``first_year``; "" if there is none."""
     return next((f"{day} ({name})" for day, name in days.items() if day.year >= first_year), "")
 
 
 def _or_market(country: Any) -> str:
-    """The end of a remedy that suggests the calendars of a country's markets, if it has any."""
+    """Return ", or name a market (…)" to end a piece of advice; "" if the country has none."""
     markets = _markets_of(country)
     return f", or name a market ({listed(markets, 4)})" if markets else ""
 
 
 def _warn_of_regions(national: Any, closed: set[date], years: range, summary: FileSummary) -> None:
-    """Warn if regions close on further weekdays. If all do, the national calendar is right nowhere,
-    so the closing line of a run repeats the warning."""
-    further: dict[str, list[tuple[date, str]]] = {}
+    """Warn if some of a country's regions have holidays that its national calendar lacks. If all of
+    them do, the national calendar is right nowhere, so the warning is given for every run."""
+    by_region: dict[str, list[tuple[date, str]]] = {}
     for region in national.subdivisions:
         name = f"country:{national.country}-{region}"
         with warnings.catch_warnings(action="ignore"):  # the missing years are reported already
@@ -112,19 +116,19 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
         if extra := [
             entry for entry in days if entry[0] not in closed and not national.is_weekend(entry[0])
         ]:
-            further[name] = extra
-    if not further:
+            by_region[name] = extra
+    if not by_region:
         return
-    (day, title), _ = Counter(chain(*further.values())).most_common(1)[0]
-    is_everywhere = len(further) == len(national.subdivisions)
+    (day, title), _ = Counter(chain(*by_region.values())).most_common(1)[0]
+    is_everywhere = len(by_region) == len(national.subdivisions)
     text = f"{'all' if is_everywhere else 'some'} regions have further holidays, such as {day} "
-    text += f"({title}); to close on them, name a region ({listed(further, 4)})"
+    text += f"({title}); to close on them, name a region ({listed(by_region, 4)})"
     if markets := _markets_of(national):
         text += f" or a market ({listed(markets, 4)})"
     if is_everywhere:
         summary.warn(text)
     else:
-        summary.caution(text, (day for day, _ in chain(*further.values())))
+        summary.caution(text, (day for day, _ in chain(*by_region.values())))
 
 
 def _markets_of(national: Any) -> list[str]:
@@ -145,7 +149,7 @@ def _markets_of(national: Any) -> list[str]:
 
 @cache
 def _all_markets() -> dict[str, Any]:
-    """Each market's calendar by its name. It works out a year when it is first asked about it."""
+    """Return each market's calendar by name. Its years are computed lazily, on first use."""
     import holidays
 
     codes = (entry[1] for entry in holidays.registry.FINANCIAL.values())

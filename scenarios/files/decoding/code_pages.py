@@ -14,8 +14,10 @@ _MAX_OFFERS: Final = 3
 
 
 def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
-    """Warn of the first word that the guess, ``pages[0]``, and another code page decode
-    differently."""
+    """Warn the user if the guessed code page, ``pages[0]``, may have misspelt a word.
+
+    The warning quotes the first word that another of the ``pages`` decodes differently.
+    """
     text = data.decode(pages[0])
     for rival in (page for page in pages if data.decode(page, "replace") != text):
         for word in re.finditer(rb"[^\s,;]+", data):
@@ -28,7 +30,7 @@ def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> 
 
 
 def _other_spellings(word: bytes, pages: list[str]) -> str:
-    """Offers the spellings of the next few code pages, as the second guess may be wrong too."""
+    """Return the advice that lists how other code pages spell ``word``, and how to choose each."""
     guess = word.decode(pages[0], "replace")
     offers: dict[str, str] = {}
     for page in pages:
@@ -40,7 +42,7 @@ def _other_spellings(word: bytes, pages: list[str]) -> str:
 
 _LATIN: Final = ("cp1252", "cp1250", "cp1254", "mac_roman")
 """Code pages of languages in Latin letters; the first one, of Western Europe, is the commonest."""
-_FOREIGN: Final = re.compile(rb"[\x80-\xff]+")
+_NON_ASCII: Final = re.compile(rb"[\x80-\xff]+")
 
 
 def guessed_pages(data: bytes) -> list[str]:
@@ -51,7 +53,7 @@ def guessed_pages(data: bytes) -> list[str]:
     """
     from charset_normalizer import from_bytes
 
-    lengths = [len(run[0]) for run in _FOREIGN.finditer(data)]
+    lengths = [len(run[0]) for run in _NON_ASCII.finditer(data)]
     # At least three quarters of the runs of non-ASCII bytes are single bytes.
     if 4 * lengths.count(1) >= 3 * len(lengths):
         # Mac Roman has its small accented letters below 0xA0, where the others have punctuation.
@@ -62,7 +64,7 @@ def guessed_pages(data: bytes) -> list[str]:
         latin = from_bytes(data, cp_isolation=pages)
         best = latin.best()
         if best is not None and not best.coherence:  # no language was detected
-            best = next((one for one in latin if _LATIN[0] in one.could_be_from_charset), best)
+            best = next((fit for fit in latin if _LATIN[0] in fit.could_be_from_charset), best)
         if best is not None:
             return sorted(pages, key=lambda page: data.decode(page, "replace") != str(best))
     return [match.encoding for match in from_bytes(data)]

@@ -1,10 +1,13 @@
-"""Reads ``genesis.balances`` from a *register*: a table with an account or owner and an amount in
-each row. Holders and custodians that the scenario lacks are added to it.
+"""Reads a scenario's opening balances (``genesis.balances``) from a spreadsheet or CSV file.
+
+The file is a *register*: each row has an account or owner, and an amount. Holders and custodians
+that the scenario lacks are added to its ``directory`` of known names. If the file is ambiguous,
+``OptionNeeded`` tells the user which option to set.
 
 The balances that ``chainsim export`` writes are recognised by their header, and read in minor
-units. Frozen amounts stay frozen, under a freeze order named ``opening`` from the licensor (or else
-the central bank), which can ``UNFREEZE`` them. Pending trades aren't imported, so amounts that they
-had reserved need the option ``names = { reserved = "free" }``.
+units. Frozen amounts stay frozen, under a freeze order named ``opening`` from the licensing
+authority (or else the central bank). Pending trades aren't imported, so amounts that they had
+reserved need the option ``names = { reserved = "free" }``.
 """
 
 from __future__ import annotations
@@ -75,9 +78,10 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         options.summary.note("recognised as an export of chainsim")
     refuse_contradictions(register, options, options.currencies[""], "currency", "asset", "unit")
     assets, directory = Assets(register, options), options.directory
-    other, bics_and_names = _second_name(register, options)
+    name_column, bics_and_names = _second_name(register, options)
     freezes = _exported_freezes(register, options) if is_export else []
-    account_for(register, columns, options, used=(*assets.used, *other, *freezes))
+    # Deal with the columns that nothing has read, so that none is silently ignored.
+    account_for(register, columns, options, used=(*assets.used, *name_column, *freezes))
     holders = _Holders(options, bics_and_names)
     names.refuse_unknown_assets(register, options)
     question_missing_balances(register, options)
@@ -116,9 +120,9 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
 
 
 def _exported_freezes(register: Table, options: Reading) -> list[str]:
-    """The header of an export's column ``freeze`` in a list, which is empty if there is none.
+    """Return ``["freeze"]`` if the file has the column of that name from an export, else ``[]``.
 
-    A genesis can freeze only amounts, so a note says that wider freezes are lost.
+    A genesis can freeze only amounts, so the user is told if whole parties or accounts were frozen.
     """
     for index, header in register.unread.items():
         if header != "freeze":
@@ -132,6 +136,7 @@ def _exported_freezes(register: Table, options: Reading) -> list[str]:
 
 
 def _warn_of_copies(rows: list[Raw], register: Table, options: Reading) -> None:
+    """Warn of consecutive rows that repeat earlier ones, as if they had been pasted twice."""
     copies = copied_runs(rows, register, "account")
     if pairs := [f"line {line} repeats line {first}" for _, line, first in copies]:
         options.summary.warn(
@@ -172,7 +177,9 @@ class _Holders:
         self.custodians: Final[list[str]] = []
         self._owner_of: dict[str, str] = {}
         self._stated: Final[dict[tuple[str, str], str]] = {}
+        """(holder or account, attribute) -> the value in the first row that states it."""
         self._conflicts: Final[dict[int, str]] = {}
+        """Line number -> how that row contradicts an earlier one."""
 
     def of(self, record: Record, kind: str) -> Raw:
         """A row's account, owner and custodian. Without an account in the row, the id is
@@ -185,17 +192,19 @@ class _Holders:
         if "account" in cells:
             name = names.renamed(record.required("account"), self._options)
             row["account"] = directory.account(name)
-            # A cell without a line is a default, and defaults apply only to new accounts.
+            # A cell with no line number was filled in from the option `defaults`, which applies
+            # only to new accounts.
             if directory.has_account(row["account"]):
                 owner = owner if owner and owner.line else None
             elif owner is None:
-                is_address = re.fullmatch(r"[A-Za-z0-9+/=]{40,}", name)  # Base64 has slashes
+                # "ann/cash" belongs to ann, but the slashes in a Base64 address mean nothing.
+                is_address = re.fullmatch(r"[A-Za-z0-9+/=]{40,}", name)
                 holder = name if is_address else name.partition("/")[0]
                 owner = CellEntry(holder, record.line, cells["account"].column)
         if owner is not None:
             row["owner"] = self._owner(owner, record)
             if (role := cells.get("role")) and role.line:
-                self._state(row["owner"], "role", names.renamed(role, self._options), role.line)
+                self._record(row["owner"], "role", names.renamed(role, self._options), role.line)
         party, firm = directory.parties.get(row.get("owner", ""), {}), ""
         if custodian is not None and custodian.line:
             firm = names.firm(custodian, self._options, self.custodians)
@@ -208,7 +217,7 @@ class _Holders:
             self._options.summary.note("default: the accounts are HOLDER/cash and HOLDER/bonds")
         directory.accounts.setdefault(row["account"], {})
         if firm:
-            self._state(row["account"], "custodian", firm, record.line)
+            self._record(row["account"], "custodian", firm, record.line)
         if (
             "owner" in row
             and self._owner_of.setdefault(row["account"], row["owner"]) != row["owner"]
@@ -222,7 +231,7 @@ class _Holders:
         """The owner that the file gives an account, or else the one that the scenario does."""
         return self._owner_of.get(account) or self._directory.owner_of(account)
 
-    def _state(self, subject: str, attribute: str, value: str, line: int) -> None:
+    def _record(self, subject: str, attribute: str, value: str, line: int) -> None:
         """Record an attribute of a holder or an account, and a conflict with an earlier row."""
         first = self._stated.setdefault((subject, attribute), value)
         if first != value:
@@ -273,19 +282,20 @@ class _Holders:
     def _give_role(self, node: str, cell: CellEntry) -> None:
         """Give a role to a holder that is only a validator so far, and so could make no payment."""
         role = names.renamed(cell, self._options)
-        if not cell.line:  # a default for all rows says less than the node's own role
+        if not cell.line:  # a role from `defaults` is less specific than the validator's own
             role = self._directory.node_roles.get(node, role)
         if role in PARTY_ROLES and role != "investor":
             self._directory.declare(node, role=role)
 
 
 def _second_name(register: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
-    """Find a second column of owners, so that one has their BICs and the other their names.
+    """Find a second column that identifies the owners, so that one has BICs and the other names.
 
-    Return a list with its header, and a map from each owner's cell to (BIC, name); both are empty
-    if there is none. A BIC beside an investor may be that of its bank. So the columns must match
-    one to one, and either have like headers ("Participant BIC", "Participant name") or describe
-    institutions.
+    Return ([its header], {owner's cell: (BIC, name)}), or ([], {}) if there is none.
+
+    A BIC beside an investor's name may be that of the investor's bank. To rule that out, the two
+    columns must match one to one. They must also have similar headers ("Participant BIC" and
+    "Participant name"), unless the holders are known to be institutions.
     """
     owner_stem = _KIND_OF_NAME.sub("", words(register.headers.get("owner", ""))).strip()
     are_firms = options.defaults.get("role", "investor") != "investor"

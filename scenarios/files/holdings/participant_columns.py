@@ -4,6 +4,10 @@ Such a list has a row for each institution, and a column for each asset: a curre
 (one issue of a security). Names, roles and cities are mainly recognised by their cells. A column of
 figures is read without a question only if its whole header names cash or one series. A currency in
 the header is not enough, as "Bonds (KES)" and "Credit limit (KES)" show.
+
+To ask the user, the code raises ``OptionNeeded``, which names the option to add to the scenario.
+The error carries example answers. The caller reads a sample of the file again with each of them (a
+*trial*), so that it can report the later questions at the same time.
 """
 
 from __future__ import annotations
@@ -45,7 +49,7 @@ FIELDS: Final = (
 )
 _KEYS: Final = tuple(column.key for column in FIELDS)
 _MAX_ROLES: Final = 20
-"""A column with more different values is not tried as that of the roles."""
+"""A column with more distinct values than this is never suggested as the column of roles."""
 
 
 def assets_of(options: Reading) -> list[str]:
@@ -64,7 +68,7 @@ def unit_in(header: str, codes: Codes) -> str:
 
 
 def without_series(header: str, options: Reading) -> str:
-    """A header without the series that it names, since "BOND-10-M" states no scale."""
+    """Remove series and ISINs from a header, so that the M of "BOND-10-M" isn't read as a scale."""
     if options.directory.security(header):
         return ""
     for series in names.series_in(header, options.directory):
@@ -88,7 +92,8 @@ def is_list(sheets: list[Sheet], options: Reading) -> bool:
 
 
 def _has_list_headers(header: Header, options: Reading) -> bool:
-    """Whether a table has roles or columns for several assets, and no register's own columns."""
+    """Whether a header looks like that of a list of participants: it has a role or several assets,
+    and none of the columns that are typical of a register, such as "account"."""
     titles = header.names
     keys = {known[0].key for title in titles if (known := match(title, balances.COLUMNS))}
     if keys & {"account", "custodian", *names.ASSET_KEYS}:
@@ -99,9 +104,9 @@ def _has_list_headers(header: Header, options: Reading) -> bool:
 
 
 def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
-    """The likely header of each sheet, the best candidate first.
+    """Return the likely header row of each sheet, with the most convincing sheet first.
 
-    It is the first row that fills all or all but one of the cells of the widest row.
+    A sheet's header is its first row that has at most one filled cell fewer than its widest row.
     """
     skipped = SkippedLines(options)
     ranked = []
@@ -116,9 +121,9 @@ def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
         widest = max(widths.values())
         index = next(n for n in widths if widths[n] >= min(widest, max(3, widest - 1)))
         is_text = all(kind_of(cell) == "text" for cell in sheet.rows[index].cells)
-        # A wrong separator leaves the header whole, and splits only some later rows.
-        is_whole = not any(mark in sheet.rows[index].text for mark in ";\t")
-        ranked.append(((is_whole, is_text, widths[index]), Header(sheet, index, {})))
+        # A ";" or tab in the row suggests that the file was split at the wrong separator.
+        is_split = not any(mark in sheet.rows[index].text for mark in ";\t")
+        ranked.append(((is_split, is_text, widths[index]), Header(sheet, index, {})))
     return [header for _, header in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
 
 
@@ -126,22 +131,23 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
     """The list's header, and the index of each field's or asset's column. Raises ``FileError``."""
     header = _only_header(sheets, options)
     try:
-        return header, _places(header, options)
+        return header, _column_indexes(header, options)
     except OptionNeeded:
-        # The rows that `where` leaves out may repeat the names, or fill further columns.
+        # Try again without the rows that the user's filter `where` excludes. They may be the cause
+        # of the question, if they repeat names or fill columns that are otherwise empty.
         if left_out := lines_of_other_groups(header, options):
             rows = tuple(row for row in header.sheet.rows if row.line not in left_out)
             selection = replace(header, sheet=replace(header.sheet, rows=rows))
             with suppress(FileError):
-                return header, _places(selection, options)
+                return header, _column_indexes(selection, options)
         raise
 
 
-def _places(header: Header, options: Reading) -> dict[str, int]:
+def _column_indexes(header: Header, options: Reading) -> dict[str, int]:
     """Map each field or asset to the index of its column. Raises ``OptionNeeded`` for columns whose
     meaning is unknown."""
     titles = header.names
-    places = _stated(titles, options)
+    places = _stated_columns(titles, options)
     unknown = {}
     for index, title in enumerate(titles):
         cells = cells_below(header.sheet, header.index, index)
@@ -151,10 +157,10 @@ def _places(header: Header, options: Reading) -> dict[str, int]:
 
     # A meaning that fits two columns is given to neither.
     likely = {index: _meaning(header, index, cells, options) for index, cells in unknown.items()}
-    claims = Counter(likely.values())
+    columns_per_key = Counter(likely.values())
     for index, key in likely.items():
         is_serial = titles[index] == f"column {index + 1}" and counts_rows(unknown[index])
-        if key and claims[key] == 1 and key not in places:
+        if key and columns_per_key[key] == 1 and key not in places:
             places[key] = index
             del unknown[index]
         elif is_serial or any(same(titles[index], name) for name in options.where):
@@ -169,7 +175,8 @@ def _places(header: Header, options: Reading) -> dict[str, int]:
     if "name" not in places and len(distinct) == 1:
         places["name"] = distinct[0]
         del unknown[distinct[0]]
-    asked = dict(places)  # an unknown column may yet be the name, if many names repeat
+    # The id may stand in for a missing name below, but the question should still offer "name".
+    recognised = dict(places)
     if "name" not in places and "id" in places and not distinct:
         places["name"] = places.pop("id")
     if "name" not in places and not unknown:
@@ -180,11 +187,12 @@ def _places(header: Header, options: Reading) -> dict[str, int]:
         }
         known = cells_below(header.sheet, header.index, places.get("name", 0), whole=True)
         names_repeat = "name" in places and len(set(known)) < len(known)
-        question = _question(columns, asked, options, names_repeat=names_repeat)
-        if "name" in asked and "name" not in options.columns:
-            # A trial reads a sample, in which the names may repeat too often to be recognised.
+        question = _question(columns, recognised, options, names_repeat=names_repeat)
+        if "name" in recognised and "name" not in options.columns:
+            # State the column of names in each example. A trial reads only a sample of the rows, in
+            # which the names might repeat too often to be recognised as names.
             for example in question.examples:
-                example["columns"] = {"name": asked["name"] + 1}
+                example["columns"] = {"name": recognised["name"] + 1}
         raise question
     return places
 
@@ -218,8 +226,8 @@ def _only_header(sheets: list[Sheet], options: Reading) -> Header:
     return header
 
 
-def _stated(titles: list[str], options: Reading) -> dict[str, int]:
-    """The columns that the options name. Raises ``FileError``."""
+def _stated_columns(titles: list[str], options: Reading) -> dict[str, int]:
+    """Return the indexes of the columns whose meaning the user has stated. Raises ``FileError``."""
     keys = [*_KEYS, *assets_of(options)]
     places = {}
     for meaning, name in options.columns.items():
@@ -236,13 +244,14 @@ def _stated(titles: list[str], options: Reading) -> dict[str, int]:
 
 
 def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> str:
-    """The field or asset that a column evidently holds; otherwise empty."""
+    """Return the field or asset that a column evidently holds, or "" if that is uncertain."""
     title = str(header.title[index]) if index < len(header.title) else ""
     directory = options.directory
     if known := match(title, FIELDS):
         return known[0].key
     if _are_figures(cells, options):
         asset = _asset_in(title, options)
+        # Below a title that names a series, amounts in a currency may be its face value, not cash.
         above = header.sheet.rows[: header.index]
         is_about_series = any(names.series_in(row.text, directory) for row in above)
         return "" if is_about_series and asset not in directory.series else asset
@@ -250,15 +259,15 @@ def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> 
         return "role"
     cities = set(map(city_key, directory.cities))
     if words(title) in country_column(options).names:
-        # As in earlier releases, countries such as "Singapore" serve as cities if there are none.
+        # Without a column of cities, countries serve as cities if all are like "Singapore".
         has_cities = "city" in map(words, header.title)
         return "city" if not has_cities and cities.issuperset(map(city_key, cells)) else ""
     return "city" if _mostly(cells, lambda cell: city_key(cell) in cities) else ""
 
 
 def _asset_in(title: str, options: Reading) -> str:
-    """The asset that a header names, as in "Cash (KES)" or "BOND-10 face value"; empty if the
-    header has other words besides a unit."""
+    """Return the asset that a header names, as in "Cash (KES)" or "BOND-10 face value". Return ""
+    if the header has further words that could change its meaning, as in "Credit limit (KES)"."""
     series = names.series_in(title, options.directory)
     rest = [word for word in words(without_series(title, options)).split() if word not in MONEY]
     is_amount = " ".join(rest) in AMOUNT.names
@@ -307,7 +316,8 @@ def _are_names(cells: list[str], options: Reading) -> bool:
 def _question(
     samples: dict[str, list[str]], places: dict[str, int], options: Reading, *, names_repeat: bool
 ) -> OptionNeeded:
-    """The question about the unknown columns, with only the choices that fit their cells."""
+    """Build the question about the unknown columns. ``samples`` maps their titles to their cells,
+    and only the meanings that fit those cells are offered."""
     figures = [title for title, cells in samples.items() if _are_figures(cells, options)]
     texts = [title for title in samples if title not in figures]
     fields = [field for field in FIELDS if texts or field.key in ("name", "id")]
@@ -320,17 +330,18 @@ def _question(
     )
     if figures and not options.directory.series:
         question.details.append("a column of securities needs its series in genesis.series")
-    # The file is read again with each example answer ("a trial"), to find the later questions.
+    # The first example answer ignores every unknown column, except one that supplies the names.
     example = dict.fromkeys(samples, IGNORE)
     if "name" not in places:
         example[max(texts or figures, key=lambda title: len(set(samples[title])))] = "name"
     question.examples = [{"meanings": example}]
     for title in samples if names_repeat and "id" not in places else ():
-        # If names repeat, only a trial with the list's codes gets to the end.
+        # Rows with the same name can only be told apart by an id, so use a column without repeats.
         if example[title] == IGNORE and len(set(samples[title])) == len(samples[title]):
             example[title] = "id"
             break
-    # Further trials find the questions about the amounts, and about unknown names of roles.
+    # Further examples read a column as an asset or as the roles. Their trials reveal the questions
+    # that would follow from that answer, about the amounts or about unknown roles.
     for title in figures[:3]:
         currency = _currency_in(title, options) or options.currencies[""]
         for asset in assets_of(options):

@@ -2,7 +2,8 @@
 
 ``totals.py`` removes the rows with a label such as "Total". This module looks at amounts and layout
 instead. It finds subtotals in any language, and rows that may be a part of another row, such as an
-indented "of which: banks". The user settles each case with the option ``lines`` or ``skip``.
+indented "of which: banks". It only warns. The user settles each case in the scenario: the option
+``lines`` declares a line of the file to be a "total" or a "record", and ``skip`` leaves it out.
 """
 
 from __future__ import annotations
@@ -31,7 +32,9 @@ from scenarios.files.row_totals.totals import ANSWERS, STATISTIC
 from scenarios.support.short_lists import listed
 
 _PARTIES: Final = ("owner", "account", "dealer", "from")
+"""The columns that name a party, and whose indentation therefore matters."""
 _GROUPING: Final = ("asset", "isin", "currency", "custodian")
+"""The columns by which a file may group its rows, with a subtotal for each group."""
 
 
 def doubt_double_counting(
@@ -42,12 +45,17 @@ def doubt_double_counting(
     header: Header,
     options: Reading,
 ) -> None:
-    """Warn of the lines among those ``read`` that may be sums or parts of others, and of the
-    ``totals`` that an option names but that differ from their rows."""
+    """Warn of rows that may be sums or parts of other rows, and of totals that don't add up.
+
+    ``totals`` and ``skipped`` are the rows that were left out as totals and by the user's options.
+    ``read`` has the line numbers of the rows that were read as data.
+    """
     value, rows = partial(amount_of, table, "amount"), list(table.records)
     parents = dict(_indented(header, read))
     _doubt_headings(table, parents, options)
-    parts, totals = set(parents), list(filter(value, totals))
+    parts = set(parents)  # the lines that may repeat a part of another row
+    totals = list(filter(value, totals))
+    # A list of timed events is searched for subtotals only if it is known to have totals.
     if totals or "time" not in table.headers:
         # A group of rows begins at a heading, after a total, or with a new asset or custodian.
         firsts = {
@@ -58,17 +66,19 @@ def doubt_double_counting(
         }
         bounds = [remark.line for remark in table.remarks]
         bounds += [*(total.line for total in totals), *firsts.values()]
-        sums, *_ = all_sums = possible_sums(rows, skipped, bounds, value)
-        totals = [total for total in totals if _verify(total, all_sums, options)]
+        all_sums = possible_sums(rows, skipped, bounds, value)
+        sums = all_sums[0]  # without the skipped rows
+        totals = [total for total in totals if _adds_up(total, all_sums, options)]
         verified = sums.included(totals)
         if lines := [line for line in sums.subtotals(verified, options) if line in read]:
             cause = (
                 f"a row that equals the sum of rows above it may be a total (line {listed(lines)})"
             )
             options.warn(cause, ANSWERS, lines[0], lines={str(line): "total" for line in lines})
+        # Rows below a total may be notes that break it down, unless a correct total includes them.
         first = min((total.line for total in totals), default=rows[-1].line)
         below = [line for line in read if line > max([first, *lines[-1:]])]
-        parts |= {*below, *_subordinate(table, options)} - verified - {*lines}
+        parts |= {*below, *_worded_as_parts(table, options)} - verified - {*lines}
     lines = sorted(line for line in read & parts if str(line) not in options.lines)
     doubted = abridged(lines)
     if answers := {str(line): "record" for line in doubted if str(line) not in options.lines}:
@@ -81,7 +91,8 @@ def doubt_double_counting(
 
 
 def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> None:
-    """Warn of rows that equal the sum of the confirmed records that are indented under them."""
+    """Warn of rows that equal the sum of the rows indented under them, if the user has confirmed
+    those as records. ``parents`` maps each indented line to the line that it belongs to."""
     sums = defaultdict[int, Decimal](Decimal)
     for row in table.records:
         if row.line in parents and options.lines.get(str(row.line)) == "record":
@@ -96,8 +107,9 @@ def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> 
         options.warn(cause, ANSWERS, lines[0], skip=lines)
 
 
-def _verify(record: Record, all_sums: list[Sums], options: Reading) -> bool:
-    """Whether a total equals its rows. Warn if it doesn't, and only ``lines`` made it a total."""
+def _adds_up(record: Record, all_sums: list[Sums], options: Reading) -> bool:
+    """Whether the total ``record`` equals the sum of its rows. If it doesn't, and the user has
+    declared it a total in ``lines``, also warn."""
     if any(sums.rows_of(record) or agrees(*sums.difference(record)) for sums in all_sums):
         return True
     is_average = any(STATISTIC.fullmatch(words(cell)) for cell in record.row)
@@ -109,22 +121,23 @@ def _verify(record: Record, all_sums: list[Sums], options: Reading) -> bool:
     return False
 
 
-def _subordinate(table: Table, options: Reading) -> Iterator[int]:
-    """Yield the lines of undeclared holders that seem to be a part of a row above.
+def _worded_as_parts(table: Table, options: Reading) -> Iterator[int]:
+    """Yield the lines whose wording suggests that they are a part of a row above (their parent).
 
-    Such a row's amount is no larger than that row's. Unlike that row, it has a colon, an opening
-    bracket, a first word in lower case, or no id in a first column of ids.
+    An example is "of which: banks" below "Residents". Such a row has a sign that its parent lacks:
+    a colon, an opening bracket, a first word in lower case, or an empty cell in a column of ids.
+    Its amount is no larger than the parent's, and the scenario doesn't know it as a holder.
     """
     ids = [record.at(0) for record in table.records if record.at(0)]
     has_ids = len(set(ids)) == len(ids) > 1 and all(re.search(r"\d$", id_) for id_ in ids)
-    parent, usual = None, set[int]()
+    parent, parent_marks = None, set[int]()
     for row in (record for record in table.records if "owner" in record.cells):
         name = row.cells["owner"].text
         is_lower = " " in name and name.partition(" ")[0].islower()
         signs = (":" in name, name.startswith("("), is_lower, has_ids and not row.at(0))
         marks = {n for n, is_present in enumerate(signs) if is_present}
-        if not parent or marks <= usual or is_declared(name, options):
-            parent, usual = row, marks
+        if not parent or marks <= parent_marks or is_declared(name, options):
+            parent, parent_marks = row, marks
         elif (
             0 < (amount_of(table, "amount", row) or 0) <= (amount_of(table, "amount", parent) or 0)
         ):
@@ -132,9 +145,10 @@ def _subordinate(table: Table, options: Reading) -> Iterator[int]:
 
 
 def _indented(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
-    """Pair each line with the ``read`` lines under which its party is indented, nearest last."""
+    """Yield (line, parent line) for each row whose party is indented under a row that was ``read``.
+    If a row has several parents, the nearest comes last."""
     columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
-    parents: list[tuple[int, int]] = []
+    parents: list[tuple[int, int]] = []  # (indentation, line)
     for row in header.sheet.rows[header.index + 1 :]:
         depth = sum(indent for n, indent in enumerate(row.indents) if n in columns)
         parents = [parent for parent in parents if parent[0] < depth]

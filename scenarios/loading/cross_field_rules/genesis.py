@@ -1,9 +1,12 @@
 """Checks that a scenario's ``[genesis]``, the ledger's initial state, is valid.
 
-The section may ``include`` a shipped genesis and change it. The scenario's *own* entries are
-checked first, then the *merged* ones, and at last the ledger validates the result. A *series* is
-one issue of a bond or commodity, and a *crowd* is a generated group of accounts or investors.
-``whole(value)`` says that a value was converted without errors.
+The section may ``include`` a built-in genesis and change it. So there are three steps: check the
+entries that the scenario's file states (its *own*), check the result of merging them into the
+included genesis, and let the ledger validate that result. Each error names a field of the file.
+
+A *series* is one issue of a bond or commodity, and a *crowd* is a generated group of accounts or
+investors. These checks also run if some fields failed to parse and hold a placeholder. That is why
+they test types, and call ``whole(value)``, which is true if a value contains no placeholder.
 """
 
 from __future__ import annotations
@@ -50,7 +53,8 @@ from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 MAX_CROWD_ID: Final = 56
 """The maximum length of a crowd's id, so that its investors' ids fit 64 characters."""
 
-_PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
+_LEDGER_PATH: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
+"""Splits a path in one of the ledger's errors, such as ``accounts[3].owner``."""
 
 
 def checked_genesis(
@@ -106,6 +110,7 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
 
 
 def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
+    """Report rates, prices and amounts that have a wrong range, precision or currency."""
     numbers: list[tuple[str, Any]] = [("genesis.policies.ncb_share", spec.policies.ncb_share)]
     for path, series in entries("genesis.series", spec.series, SeriesSpec):
         numbers.append((f"{path}.coupon", series.coupon))
@@ -185,7 +190,7 @@ def _outside(
 
 
 def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[ScenarioError]:
-    """Report rates that are not in the currency to which they apply."""
+    """Report exchange rates and amounts in a wrong currency. ``spec`` is the merged genesis."""
     home = home_currency(spec)
     currencies = {item.id: series_currency(item, home) for item in spec.series}
     merged = {item.id: item for item in reversed(spec.series)}
@@ -195,8 +200,9 @@ def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[Scenario
             yield ScenarioError(f"{path}.pkr_per_usd", message)
         complete = merged[series.id]
         currency = currencies[series.id]
-        is_meant = complete.currency or currency in (*CURRENCIES, *(spec.currencies or ()))
-        yield from _unit_problems(path, complete, currency if is_meant else home, spec)
+        # A currency that was only inferred from the denomination, and is unknown, doesn't count.
+        is_credible = complete.currency or currency in (*CURRENCIES, *(spec.currencies or ()))
+        yield from _unit_problems(path, complete, currency if is_credible else home, spec)
     for path, fix in entries("genesis.fx", own.fx, FxSpec):
         for code in fix.per_usd or ():
             yield from unknown(f"{path}.per_usd", "currency", code, spec.currencies or (PKR,))
@@ -205,7 +211,8 @@ def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[Scenario
 def _unit_problems(
     path: str, series: SeriesSpec, currency: str, spec: GenesisSpec
 ) -> Iterator[ScenarioError]:
-    """Report a series' amounts whose unit is neither the series nor (except metal) its currency."""
+    """Report amounts of a series that are in a wrong unit. They must be in the series itself or,
+    unless it is a commodity, in its currency."""
     if series.unit is not None and unit_named(series.unit) is None:
         known = ", ".join(UNIT_PLURALS)
         yield ScenarioError(f"{path}.unit", f"expected one of {known}, got {quoted(series.unit)}")
@@ -245,8 +252,8 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
     for series in spec.series:
         is_commodity = series.metal or series.instrument == "commodity"
-        own_term = "metal" if is_commodity else "maturity_date"
-        for name in ("instrument", "issue_date", own_term, "denomination", "issuer_account"):
+        kind_field = "metal" if is_commodity else "maturity_date"
+        for name in ("instrument", "issue_date", kind_field, "denomination", "issuer_account"):
             if getattr(series, name) is None:
                 place = places["series", series.id]
                 yield ScenarioError(f"{place}.{name}", f'missing for the new series "{series.id}"')
@@ -283,12 +290,14 @@ class _Places:
         amounts += [
             ("accounts", AccountSpec(id=row.account), parsed(row.amount)) for row in spec.balances
         ]
+        # For each list of the ledger's genesis, in its order: the (section, id) behind each entry.
         self._entries = {
             "parties": [("parties", party.id) for party in spec.parties],
             "series": [("series", series.id) for series in spec.series],
             "accounts": [(field, item.id) for field, item in accounts],
             "balances": [(field, item.id) for field, item, amount in amounts if amount.minor],
         }
+        # The (section, id, asset) of each zero balance, as an ordered set.
         self._zeros = dict.fromkeys(
             (field, item.id, amount.asset) for field, item, amount in amounts if not amount.minor
         )
@@ -298,18 +307,20 @@ class _Places:
         assets = {*genesis.currencies, *(series.id for series in genesis.series)}
         for field, name, asset in self._zeros:
             if asset not in assets:
-                yield self._at(field, name, ".balance", f'unknown asset "{asset}"')
+                yield self._error_at(field, name, ".balance", f'unknown asset "{asset}"')
 
     def located(self, path: str, message: str) -> ScenarioError:
         """Convert a genesis error from the ledger to an error with a scenario-file path."""
-        match = _PLACE.fullmatch(path)
+        match = _LEDGER_PATH.fullmatch(path)
         if match is None:
             return ScenarioError(f"genesis.{path}", message)
         field, name = self._entries[match[1]][int(match[2])]
         rest = ".balance" if match[1] == "balances" else match[3]
-        return self._at(field, name, rest, message)
+        return self._error_at(field, name, rest, message)
 
-    def _at(self, field: str, name: str, rest: str, message: str) -> ScenarioError:
+    def _error_at(self, field: str, name: str, rest: str, message: str) -> ScenarioError:
+        """Return an error for the entry ``name`` of the section ``field``, at the place where the
+        scenario's file states it. ``rest`` is the path within the entry, such as ".balance"."""
         own_ids = [item.id for item in getattr(self._own, field)]
         if name in own_ids:
             return ScenarioError(f"genesis.{field}[{own_ids.index(name)}]{rest}", message)

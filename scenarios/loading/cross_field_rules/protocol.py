@@ -2,7 +2,7 @@
 
 The name is that of a shipped protocol, the import path of a user's replica factory, or the command
 of an *external* protocol that runs in another process. A user's factory is tested by creating one
-replica. ``whole(value)`` says that a value was converted without errors.
+replica. Fields that failed to parse hold a placeholder; ``whole(value)`` is true if there is none.
 """
 
 from __future__ import annotations
@@ -55,14 +55,14 @@ def protocol_problems(
     except ConfigurationError as error:
         yield ScenarioError(PATH, str(error))
         return
-    given, wrongly_set = tuning(declaration, scenario.consensus.tuning)
-    yield from wrongly_set
-    if is_external(name):
+    options, tuning_errors = tuning(declaration, scenario.consensus.tuning)
+    yield from tuning_errors
+    if is_external(name):  # also true of a user's subclass of ``chainsim.Node``
         yield from _fixed_set_problems(scenario, "a chainsim.Node")
         return
-    if name in PROTOCOLS or genesis is None or wrongly_set:
+    if name in PROTOCOLS or genesis is None or tuning_errors:
         return
-    if wrong := as_part_of_import(name, lambda: _replica_problem(name, genesis, keys, given)):
+    if wrong := as_part_of_import(name, lambda: _replica_problem(name, genesis, keys, options)):
         yield ScenarioError(PATH, f'"{name}" is not a protocol: {wrong}')
 
 
@@ -97,6 +97,7 @@ def _quorum_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _cap_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report a ``max_view_timeout`` that has no effect, or is below the time-outs that it caps."""
     settings, path = scenario.consensus, "consensus.max_view_timeout"
     cap_us = settings.max_view_timeout
     timeouts_us = settings.request_timeout, settings.view_change_timeout
@@ -123,6 +124,7 @@ def _external_problems(scenario: Scenario, command: str) -> Iterator[ScenarioErr
 
 
 def _fixed_set_problems(scenario: Scenario, protocol: str) -> Iterator[ScenarioError]:
+    """Report observers and changes of the validator set, which ``protocol`` doesn't support."""
     fixed = f"{protocol} has a fixed set of validators and no observers"
     if scenario.observers:
         yield ScenarioError("observers", fixed)

@@ -1,8 +1,12 @@
 """Applies the options ``--rate`` and ``--duration``, which turn a run into a load test.
 
-They change the *load*: the scenario's first workload that sends transactions at a steady rate. They
-only set ordinary fields, so a saved scenario repeats without them. A field that ``--set`` names
-keeps that value. The *sandbox* is the shipped scenario for runs that name none.
+They change the *load*: the scenario's first workload that sends transactions at a steady rate. For
+example, ``--rate 500 --duration 20s`` makes it send 500 a second for 20 seconds. The options only
+set ordinary fields, so a saved scenario repeats the run without them. If ``--set`` names the same
+field, ``--set`` wins. The *sandbox* is the built-in scenario that runs if the user names none.
+
+``read`` is the result of the previous stage of loading. Its ``by_hand`` has the options from the
+command line and collects notes for the user; its ``overridden`` lists the fields that were set.
 """
 
 from __future__ import annotations
@@ -29,8 +33,8 @@ MIN_US: Final = 2_000_000
 """The minimum length of the load. In less time, latency doesn't settle, so even a light load would
 seem too high."""
 SANDBOX_WINDOW: Final = 512
-"""The open requests that each client of the sandbox may have under ``--rate``. With the usual 64,
-the clients could send only about 800 a second."""
+"""The number of unanswered requests that each client of the sandbox may have under ``--rate``. With
+the usual 64, the clients could send only about 800 a second."""
 WINDOW: Final = "genesis.policies.request_window"
 _BARE_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?")
 
@@ -50,7 +54,7 @@ def first_load(scenario: Scenario) -> tuple[int, Steady] | None:
 
 
 def load_end_us(scenario: Scenario) -> int:
-    """The time by which the first load has sent everything; 0 without a load."""
+    """Return the time by which the load has sent its last transaction; 0 without a load."""
     first = first_load(scenario)
     return first[1].stop + first[1].lasts_us if first else 0
 
@@ -67,12 +71,12 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
         )
         raise _refusal(read, next(iter(options)), problem)
     index, load = first
-    load = _changed(scenario, load, f"workload[{index}]", read)
-    _require_judgeable(scenario, load, read)
+    load = _with_options(scenario, load, f"workload[{index}]", read)
+    _require_sensible_size(scenario, load, read)
     workloads = (*scenario.workload[:index], load, *scenario.workload[index + 1 :])
     if others := sum(isinstance(workload, Steady) for workload in workloads) - 1:
-        stay = "1 other workload keeps its" if others == 1 else f"{others} others keep their"
-        read.by_hand.notes.append(f"The load is workload[{index}]; {stay} rate.")
+        others_keep = "1 other workload keeps its" if others == 1 else f"{others} others keep their"
+        read.by_hand.notes.append(f"The load is workload[{index}]; {others_keep} rate.")
     scenario = replace(scenario, workload=workloads, load_test=True)
     is_whole_run_chosen = "duration" in read.overridden or (
         "stop_early" in read.overridden and not scenario.stop_early
@@ -87,15 +91,16 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
     return scenario
 
 
-def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
-    rate, length_us = _values(read)
+def _with_options(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
+    """Return ``load`` with the rate and length from the options. ``path`` is its field path."""
+    rate, length_us = _rate_and_length(read)
     if rate and f"{path}.rate" not in read.overridden:
         load = replace(load, rate=rate)
     if f"{path}.stop" in read.overridden:
         return load
     # A load that starts while the market is closed waits for the opening.
-    lasting = replace(load, stop=max(load.stop, scenario.duration))
-    first = next(lasting.each_period(hours_of(scenario), real_weeks_of(scenario)), None)
+    extended = replace(load, stop=max(load.stop, scenario.duration))
+    first = next(extended.each_period(hours_of(scenario), real_weeks_of(scenario)), None)
     start_us = first[0] if first else load.start
     load = replace(load, stop=start_us + length_us)
     _require_reachable(scenario, load.stop, read)
@@ -108,7 +113,7 @@ def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
     return load
 
 
-def _values(read: Read) -> tuple[int | None, int]:
+def _rate_and_length(read: Read) -> tuple[int | None, int]:
     """The hourly rate, if it is given, and the load's length. Raises ``ScenarioErrors``."""
     options = read.by_hand.load
     try:
@@ -126,8 +131,8 @@ def _values(read: Read) -> tuple[int | None, int]:
 
 
 def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
-    """Raises ``ScenarioErrors`` if no run can last until a load's end. Call it before listing the
-    load's periods."""
+    """Raise ``ScenarioErrors`` if ``stop_us`` is later than any run can last. Call this before
+    listing the load's periods of opening hours, of which there would be too many."""
     if DURATION not in read.by_hand.load:
         return
     weeks = real_weeks_of(scenario)
@@ -138,13 +143,13 @@ def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
         raise _refusal(read, DURATION, problem)
 
 
-def _require_judgeable(scenario: Scenario, load: Steady, read: Read) -> None:
+def _require_sensible_size(scenario: Scenario, load: Steady, read: Read) -> None:
     """Raises ``ScenarioErrors`` if a load is too large to run, or too small to have a rate."""
     count = load.steady_count(hours_of(scenario), real_weeks_of(scenario))
     planned = f"at {show_rate(load.rate)}, the load would send"
     if count > MAX_SUBMISSIONS:
         problem = f"{planned} {count:,} transactions, but the limit is {MAX_SUBMISSIONS:,}; lower"
-    elif count < 2 * load.each and load.start < load.stop:
+    elif count < 2 * load.each and load.start < load.stop:  # fewer than two transfers or trades
         problem = f"{planned} too little to measure a rate; raise"
     else:
         return

@@ -1,8 +1,11 @@
-"""Warns of the deals whose cash account is a guess (``scenarios.verbs.cash_accounts``).
+"""Warns if chainsim had to guess the cash account of a sale or an issue in a scenario.
 
-If a sale or an issue names a securities account at another custodian, the planner must guess where
-the cash goes: to that *named* account, or to the party's *usual* one. A deal that keeps the usual
-account gets no warning if its named account only ever holds securities.
+Suppose that a bank buys a bond into its account at another custodian. The scenario's action (a
+*verb*) names that account, but not where the cash comes from. The planner, which expands verbs into
+transactions, must guess between the *named* account and the party's *usual* cash account (see
+``scenarios.verbs.cash_accounts``). The same goes for a seller's proceeds.
+
+A guess for the usual account gets no warning if the named account only ever holds securities.
 """
 
 from __future__ import annotations
@@ -37,7 +40,7 @@ def cash_warnings(
     for guess in guesses:
         if _is_doubtful(guess, uses):
             alike.setdefault((guess.side, guess.named, guess.choice.account), []).append(guess)
-    sentences = [_explained(group) for group in list(alike.values())[:MAX_EXPLAINED]]
+    sentences = [_explanation(group) for group in list(alike.values())[:MAX_EXPLAINED]]
     if unexplained := sum(map(len, list(alike.values())[MAX_EXPLAINED:])):
         sentences.append(f"Further deals that need `pay_from` or `proceeds_to`: {unexplained:,}")
     if sentences:
@@ -45,7 +48,7 @@ def cash_warnings(
 
 
 class _CashUses:
-    """The accounts whose cash is moved by verbs, scripts, logs, coupons or redemptions."""
+    """The (account, asset) pairs that the scenario's planned transactions credit and debit."""
 
     def __init__(self, context: Context, verb_steps: Sequence[Submission]) -> None:
         self.first_credit_us: Final[dict[Holding, int]] = {}
@@ -71,7 +74,7 @@ class _CashUses:
                 self.first_credit_us.setdefault((leg.target, leg.amount.asset), at_us)
 
     def _pay_holders(self, at_us: int, series: str) -> None:
-        """Credit each account that has had the series, whether or not it still does."""
+        """Note a coupon or redemption as a cash credit to each account that ever had the series."""
         if series not in self._definitions:
             return
         currency = self._definitions[series].series.currency
@@ -81,17 +84,19 @@ class _CashUses:
 
 
 def _is_doubtful(guess: CashGuess, uses: _CashUses) -> bool:
-    """Whether the planner chose the named account, or that account is used for cash elsewhere."""
+    """Whether a guess deserves a warning: the planner chose the named account, or it chose the
+    usual one although other transactions use the named one for cash."""
     if guess.choice.account == guess.named:
         return True
     holding = guess.named, guess.currency
     credit_us = uses.first_credit_us.get(holding)
-    if guess.side == "from":
+    if guess.side == "from":  # the seller
         return credit_us is not None or holding in uses.debited
+    # The named account is only a buyer's fallback (`reserve`), and matters if it has cash by then.
     return bool(guess.choice.reserve) and credit_us is not None and credit_us <= guess.at_us
 
 
-def _explained(alike: list[CashGuess]) -> str:
+def _explanation(alike: list[CashGuess]) -> str:
     """The warning's sentence about a group of deals with the same guess."""
     guess = alike[0]
     named, usual = guess.named, guess.usual

@@ -19,19 +19,21 @@ from scenarios.workload.steady import Steady
 MIN_ARRIVALS: Final = 10
 """A load with fewer arrivals gets no warning: no spacing could cover the block interval."""
 MAX_ARRIVALS: Final = 50_000
+"""The number of arrivals that are examined at most."""
 NEGLIGIBLE_US: Final = 100_000
 """A distortion of finality below this gets no warning."""
 
 
 def even_load_warnings(scenario: Scenario) -> Iterator[str]:
-    """Warn of each workload without ``arrivals`` whose even spacing is in step with blocks."""
+    """Warn of each workload whose requests are evenly spaced by default, and in step with the
+    blocks. A workload that states ``arrivals`` has made a deliberate choice."""
     interval_us = scenario.consensus.block_interval
     has_empty_blocks = conduct(scenario).empty_block_us is not None
     for index, load in enumerate(scenario.workload):
         if not isinstance(load, Steady) or load.arrivals is not None:
             continue
-        missed_us = _missed_us(load, interval_us, has_empty_blocks=has_empty_blocks)
-        # Warn only if arrivals miss a stretch of at least a quarter of the interval.
+        missed_us = _widest_gap_us(load, interval_us, has_empty_blocks=has_empty_blocks)
+        # Warn only if at least a quarter of the block interval never sees an arrival.
         if missed_us > NEGLIGIBLE_US and 4 * missed_us >= interval_us:
             yield (
                 f"workload[{index}] is evenly spaced at {show_rate(load.rate)} and can lock onto "
@@ -40,8 +42,9 @@ def even_load_warnings(scenario: Scenario) -> Iterator[str]:
             )
 
 
-def _missed_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int:
-    """The widest gap between a workload's arrival times, taken modulo the block interval."""
+def _widest_gap_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int:
+    """Return the length of the longest part of the block interval in which no request ever arrives.
+    Return 0 if the even spacing makes no difference."""
     gap_us = HOUR_US // load.rate  # The rate is per hour.
     if min(gap_us, interval_us) <= NEGLIGIBLE_US:
         return 0
@@ -49,8 +52,9 @@ def _missed_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int
     if len(phases) < MIN_ARRIVALS:
         return 0
     if gap_us > interval_us and not has_empty_blocks:
-        # Each arrival restarts the timer, so none waits for it. Of random arrivals, about half
-        # or more would wait if the mean gap is below two intervals.
+        # Without empty blocks, a request that finds the network idle is proposed at once. So evenly
+        # spaced requests never wait here. That is misleading if they are less than two intervals
+        # apart, because about half of as many random arrivals would have to wait.
         return interval_us if gap_us < 2 * interval_us else 0
     missed_us = max(late - early for early, late in pairwise([*phases, phases[0] + interval_us]))
     return min(missed_us, gap_us)

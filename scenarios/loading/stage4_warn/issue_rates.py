@@ -1,8 +1,11 @@
-"""Warns of planned issues that lack an exchange rate or a metal price, and of doubtful verbs.
+"""Warns, before a run, of actions in a scenario that will probably not do what the user meant.
 
-The *programme cap* limits the value of all issued securities, in US dollars. So the ledger refuses
-an issue unless it has recent *fixings* (official daily rates and prices) to value it with. *Verbs*
-are a scenario's one-line actions, such as ``issue`` or ``pay``.
+``rate_warnings`` is about issuing securities. The *programme cap* limits the value of all issued
+securities, in US dollars. So the ledger refuses an issue unless it has recent *fixings* (official
+daily exchange rates and metal prices) to value it with.
+
+``verb_warnings`` is about *verbs*: a scenario's one-line actions, such as ``issue`` or ``pay``. The
+*planner* expands each verb into transactions, and fills in what the user left out.
 """
 
 from __future__ import annotations
@@ -30,11 +33,12 @@ from scenarios.workload.verbs import Verbs, planner_after
 
 
 def verb_warnings(scenario: Scenario) -> Iterator[str]:
-    """Plan the verbs, and warn where the planner chose an unexpected price or time, where a party's
-    role forbids a verb, and where a cash account had to be guessed."""
+    """Warn where the planner chose an unexpected price or time for a verb, where a party's role
+    forbids a verb, and where a cash account had to be guessed."""
     if Verbs in map(type, scenario.workload):
         context = cheap_context(scenario)
-        planner, plan = planner_after(context, 0), []
+        planner = planner_after(context, 0)
+        plan = []
         for workload in context.workloads:
             if isinstance(workload, Verbs):
                 plan += workload.expand(planner)[0]
@@ -54,21 +58,23 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
     context = cheap_context(scenario)
     if not context.genesis.policies.has_cap:
         return
-    section, warned, alternative = scenario.genesis, set(), ""
+    section = scenario.genesis
+    warned, alternative = set(), ""
+    # The user built the market from scratch and never asked for a cap, so offer to drop it.
     if section.include == NOTHING and section.policies.programme_cap is None:
         alternative = f", or set {new_defaults_setting(scenario)} for a market without a cap"
-    home, closed, known = context.genesis.currency, context.closed(), context.definitions()
+    home, holidays, known = context.genesis.currency, context.closed(), context.definitions()
     max_age = context.genesis.policies.fx_max_age_business_days
     for index, id_, _, today, fixings, _ in issues(context):
-        fixed = {name: day for name, (day, _) in fixings.items()}
+        fixed_on = {name: day for name, (day, _) in fixings.items()}
         if id_ not in known:
             continue
-        series, oldest = known[id_].series, business_days_before(today, max_age, closed)
+        series, oldest = known[id_].series, business_days_before(today, max_age, holidays)
         currency = home if series.metal else series.currency
-        if currency != USD and fixed.get(currency, date.min) < oldest:
+        if currency != USD and fixed_on.get(currency, date.min) < oldest:
             lacking = f"rate of {currency} per {USD}"
             remedy = f"per_usd = {{ {currency} = RATE }} in the days workload"
-        elif series.metal and fixed.get(series.metal, date.min) < oldest:
+        elif series.metal and fixed_on.get(series.metal, date.min) < oldest:
             lacking, remedy = (
                 f"price of {series.metal}",
                 "a `price` on the series or the verb, or a commodity workload",

@@ -1,6 +1,8 @@
 """Warns of fixed-rate bonds whose day count makes their regular coupons unequal.
 
-Some markets pay such coupons. Others, like Canada and Japan, count days only for accrued interest.
+Under ACT/365, a half-year of 181 days pays less than one of 184. Some markets do pay such coupons.
+Others, like Canada and Japan, pay equal ones, and count days only for accrued interest. The warning
+asks the user to say which is meant.
 """
 
 from __future__ import annotations
@@ -40,8 +42,9 @@ def unequal_coupon_warnings(scenario: Scenario, context: Context) -> Iterator[st
 
 
 def _is_doubtful(series: Series) -> bool:
-    """Whether ``equal_coupons`` would change a coupon, and neither the series nor the defaults of
-    its instrument (the preset) settle the matter."""
+    """Whether the series' coupons are unequal although nobody has asked for that: the series
+    doesn't state ``equal_coupons``, and the day count isn't the default (preset) of its
+    instrument."""
     terms, preset = conventions(series), PRESETS[series.instrument].conventions
     is_stated = series.terms and series.terms.equal_coupons is not msgspec.UNSET
     if is_stated or preset.day_count in ACTUAL_DAYS or terms.coupon_type != "fixed":

@@ -1,9 +1,15 @@
 """Generates coupons and redemptions, with trades and freezes that straddle the record date.
 
-These are random deals of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in
-the plan's rounds: ``send`` plans a transaction, ``wrong`` sometimes plans invalid ones, and
-``branch`` starts a parallel cursor. A ``Lot`` is an amount of a series in a trader's account.
-``sbp`` is the central bank, and ``mof`` the ministry of finance.
+This is part of the ``market`` workload, a fuzzer for the ledger that plans random transactions
+before a run. The plan's time is counted in *rounds*, of which each business day has several. A
+``Cycle`` plans one sequence of related transactions, and has a current round:
+
+- ``send`` plans a transaction, and ``wait`` moves on to a later round.
+- ``wrong`` and ``wrong_first`` sometimes plan some of the given transactions, which should fail.
+- ``branch`` returns a second cycle that goes on in parallel.
+
+A ``Lot`` is an amount of a series in a trader's account. ``sbp`` is the central bank, and ``mof``
+the ministry of finance.
 """
 
 from __future__ import annotations
@@ -55,7 +61,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     """Plan a series' next coupon or redemption, if any, amid trades and freezes of ``lots``."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     payment = next_payment(plan, series)
-    if payment is None or not plan.claim(series.id):
+    if payment is None or not plan.claim(series.id):  # only one cycle may pay each series
         return
     day, number, matures = payment
     # First the events around the payment: new tax rates, a pledge, and a deal in each lot.
@@ -90,7 +96,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
 
 
 def _in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> None:
-    """Plan a payment to all holders, perhaps after pages that pay only one or two of them."""
+    """Plan a payment to all holders, perhaps after *pages*: partial payments with a ``limit``."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     if cycle.misses() and plan.one_in(3):  # the issuer can't pay at first
         account, order = series.issuer_account, plan.name("order")
@@ -192,6 +198,7 @@ def buybacks(cycle: Cycle) -> None:
 
 
 FEATURES: Final = {
+    # For each generator: the transaction types that it covers, and the rounds and parties it needs.
     "servicing": Feature(
         servicing, "COUPON_DECLARE COUPON_PAY REDEEM", rounds=22, needs=ISSUER, weight=4
     ),

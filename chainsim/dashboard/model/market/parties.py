@@ -17,7 +17,8 @@ from chainsim.results.values.money.totals import Sum
 from consensus.types import NodeId
 
 ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "entry": "no entry"}
-"""The label for each reason why a client can't send. "entry" is the node through which it sends."""
+"""The label for each reason why a client can't send. "entry": it can't reach its entry node, the
+node that relays its transactions."""
 
 
 class Party(NamedTuple):

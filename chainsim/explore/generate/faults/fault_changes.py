@@ -1,9 +1,10 @@
-"""Mutates the faults of a scenario, as a fuzzer mutates its inputs, for the search strategy
-``coverage``.
+"""Mutates a scenario's faults, as a fuzzer mutates its inputs, for the ``coverage`` search.
 
 A mutation adds, drops or retimes a fault, or copies faults from a second scenario, the *donor*. The
 result is valid, and has no more faulty validators than the protocol tolerates; otherwise the
-scenario stays unchanged.
+scenario stays unchanged. Only *drawn* faults are mutated: those that the search has generated at
+random and appended to the faults of the user's *base* scenario. A ``Stream`` is a seeded source of
+random numbers, whose chances are in parts per million.
 """
 
 from __future__ import annotations
@@ -46,10 +47,11 @@ def mutated(
     base: Scenario, scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stream
 ) -> Scenario:
     """Apply one to three changes to the drawn faults of ``scenario``, possibly copying faults from
-    ``donor``. The seed and the faults of ``base`` stay unchanged. So do the observers, except the
-    one that a drawn ``add-validator`` promotes (``JOINER``)."""
+    ``donor``. The seed and the faults of ``base`` stay unchanged."""
     before, base_faults = scenario, scenario.faults[: len(base.faults)]
     budget = Budget(replace(scenario, faults=base_faults))
+    # A drawn `add-validator` fault needs an extra observer, JOINER, to promote. Remove that node
+    # here; `with_joiner` puts it back if the mutated faults still need it.
     observers = tuple(
         node for node in scenario.observers if node in base.observers or node.id != JOINER
     )
@@ -109,12 +111,12 @@ def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario
 
 def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
     """Change the start, the trigger's count or the duration of one fault."""
-    timed = [index for index, fault in enumerate(scenario.faults) if _times(fault)]
+    timed = [index for index, fault in enumerate(scenario.faults) if _timing_fields(fault)]
     if not timed:
         return scenario.faults
     index = stream.pick(timed)
     fault = scenario.faults[index]
-    name = stream.pick(_times(fault))
+    name = stream.pick(_timing_fields(fault))
     changes: dict[str, Any] = {}
     if name == "when":
         assert fault.when is not None
@@ -124,11 +126,12 @@ def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scen
         reach_us = 2 * cast_of(scenario).timeout_us
         changes["at"] = max(1, (fault.at or 0) + stream.below(2 * reach_us) - reach_us)
     else:
+        # Scale the duration by 0.5, 1, 1.5 or 4, but keep it at 1 ms or more.
         changes[name] = max(1_000, getattr(fault, name) * stream.pick((1, 2, 3, 8)) // 2)
     return with_changed_fault(scenario, index, changes).faults
 
 
-def _times(fault: Fault) -> tuple[str, ...]:
+def _timing_fields(fault: Fault) -> tuple[str, ...]:
     """The names of a fault's timing fields that may be varied; none if it repeats or has a fixed
     end."""
     if fault.every is not None or fault.until is not None or fault.kind == BYZANTINE:

@@ -1,13 +1,14 @@
-"""Proposes transactions that take away something that a step needs, or supply what it lacks.
+"""Helps a fuzzer to test that the ledger refuses a transaction when one of its conditions fails.
 
-A *step* is a planned transaction, such as the settlement of a trade. Its *conditions* are what the
-ledger should demand for it: unfrozen accounts, licensed parties, enough cash, room under each
-limit, and *claims* (statements such as "accredited" that a firm makes about an owner). A commodity
-token also needs an *attestation*, in which a vault states how much metal it holds. ``obstruction``
-sends the proposals.
+A *step* is a planned transaction, such as the settlement of a trade. This module proposes a
+``Change`` to send just before it, such as a freeze of the buyer's account, and an ``undo`` to send
+afterwards. It can also supply what a step lacks. The module ``obstruction`` sends the proposals.
 
-The changes follow from the accounts and amounts that the step involves, and not from the checks
-that the ledger made. A check that the ledger has lost is therefore tested like any other.
+A step's *conditions* are unfrozen accounts, licensed parties, enough cash, room under each limit,
+and *claims* (statements such as "accredited" that a firm makes about an owner). A commodity token
+also needs an *attestation*, in which a vault states how much metal it holds. The conditions are
+derived from the accounts and amounts that the step involves, and not from the checks that the
+ledger made. So a check that is missing from the ledger is tested too.
 
 The authorities are the central bank (``sbp``), the licensor (``pvara``) and the ministry of finance
 (``mof``). A ``Draft`` is an unsigned transaction: (sender, body, co-signers).
@@ -55,7 +56,8 @@ class Conditions:
     """The conditions of one step. The ledger may refuse any transaction that is proposed here."""
 
     def __init__(self, plan: Plan, block: BlockScope, effect: Effect) -> None:
-        """``effect`` is what the step would do in the state of ``block``."""
+        """``effect`` comes from a dry run of the step in ``block``: the entries of the state that
+        it touches, its changes of balances (postings), and its result code."""
         self._plan: Final = plan
         self._effect: Final = effect
         self._state: Final = (state := TxContext(block, None))
@@ -80,18 +82,18 @@ class Conditions:
     def changes(self) -> list[Change]:
         """List every change that may matter to the step. The kinds that apply to few steps come
         first. Restrictions, such as freezes, come last, because they would hinder other changes."""
-        # The units by which a change oversteps a limit: 0 leaves the step exactly enough, and 1
-        # leaves it one unit too little.
-        beyond = self._plan.pick(0, 1, 1, 1)
+        # Changes aim at the exact edge of a limit: 0 leaves the step just enough, and 1 leaves it
+        # one unit too little.
+        excess = self._plan.pick(0, 1, 1, 1)
         changes: list[Change] = []
         for series in self._series:
             if not self._has_old_attestation(series) or self._plan.one_in(3):
                 changes += (
-                    *self._issue_limits(series, beyond),
-                    *self._holder_limits(series, beyond),
+                    *self._issue_limits(series, excess),
+                    *self._holder_limits(series, excess),
                 )
-        changes += self._shortages(beyond)
-        changes += self._losses(beyond)
+        changes += self._shortages(excess)
+        changes += self._losses(excess)
         for group in (list(self._revocations()), list(self._restrictions())):
             changes += self._plan.stream.sample(group, len(group))
         return changes
@@ -110,7 +112,8 @@ class Conditions:
                     yield Draft(self._issuer_for(owner), body)
 
     def _issuer_for(self, subject: str) -> str:
-        """A firm that makes a claim about ``subject``; the latest rules refuse its own claims."""
+        """Pick a firm to make a claim about ``subject``: if possible not ``subject`` itself, since
+        newer versions of the ledger refuse that."""
         participants = self._plan.participants
         firms = [
             *participants.of_role("dealer"),
@@ -119,8 +122,8 @@ class Conditions:
         return next((firm for firm in firms if firm != subject), subject)
 
     def remedy(self) -> Draft | None:
-        """Return a transaction that supplies what the ledger refuses the step for: today's official
-        price or exchange rate (a *fixing*), an attestation, or cash. None for any other refusal."""
+        """If the ledger would refuse the step for lack of today's price or exchange rate, an
+        attestation or cash, return a transaction that supplies it. Otherwise return None."""
         day, code, pick = self._state.get(kinds.DAY), self._effect.code, self._plan.stream.between
         for kind, *names in reversed(self._effect.entries) if day else ():
             assert day
@@ -143,7 +146,7 @@ class Conditions:
         attestation = self._state.get((kinds.ATTESTATION, series.id))
         return attestation is not None and attestation.date < self._state.today()
 
-    def _losses(self, beyond: int) -> Iterator[Change]:
+    def _losses(self, excess: int) -> Iterator[Change]:
         """Let each vault report a loss that leaves only the metal that the step redeems, or one
         unit less."""
         for series in self._series:
@@ -159,7 +162,7 @@ class Conditions:
             full = tx.VaultReport(
                 series=series.id, amount=stock.fine_units, redeemed=stock.redeemed or 0
             )
-            yield _change("loss", stock.vault, replace(full, amount=max(0, burned - beyond)), full)
+            yield _change("loss", stock.vault, replace(full, amount=max(0, burned - excess)), full)
 
     def _restrictions(self) -> Iterator[Change]:
         """Pause the ledger, halt each series, and freeze, bar or suspend each account and party."""
@@ -214,8 +217,9 @@ class Conditions:
             )
             yield Change(topic, steps, undo)
 
-    def _shortages(self, beyond: int) -> Iterator[Change]:
-        """Freeze or seize what the step doesn't need of each free balance that it spends."""
+    def _shortages(self, excess: int) -> Iterator[Change]:
+        """Freeze or seize the surplus of each balance that the step spends from, so that just
+        enough is left, or one unit too little."""
         spent, needed = Counter[tuple[str, str]](), Counter[tuple[str, str]]()
         for posting in self._effect.postings:
             if posting.partition == "free":
@@ -223,7 +227,7 @@ class Conditions:
                 needed |= spent  # keeps the maximum that was spent at any point of the step
         for (account, asset), need in needed.items():
             unit = series.denomination if (series := self._state.series(asset)) else 1
-            spare = tx.Money(asset, self._state.balance(account, asset).free - need + beyond * unit)
+            spare = tx.Money(asset, self._state.balance(account, asset).free - need + excess * unit)
             if self._plan.one_in(2):
                 yield self._seizure("balance", [(account, spare)], self._plan.trader().cash)
             else:
@@ -231,36 +235,31 @@ class Conditions:
                 lifting = tx.UnfreezeOrder(account=account, amount=spare, order=self._order)
                 yield _change("balance", self._sbp, freezing, lifting)
 
-    def _holder_limits(self, series: Series, beyond: int) -> Iterator[Change]:
-        """Fill each recipient's holding, and use up each sender's transfer limit."""
+    def _holder_limits(self, series: Series, excess: int) -> Iterator[Change]:
+        """Push recipients to the series' maximum balance, and senders to its transfer limit."""
         state, rules, id_ = self._state, series.rules, series.id
         gains = Counter[str]()
         for posting in self._effect.postings:
-            gains[posting.account] += posting.delta * (posting.asset == id_)
-        # A step that moves none of the series only promises to, so any account may receive it.
+            gains[posting.account] += posting.delta if posting.asset == id_ else 0
+        # A step such as a bid moves none of the series yet, so any account may be its recipient.
         is_promise = not any(gains.values())
         for account in self._accounts:
             gain = gains[account.id]
-            siblings, extra = (
-                list(state.group("accounts", account.owner)),
-                beyond * series.denomination,
-            )
-            # Give the recipient so much that the step's gain just fits under the maximum, or just
-            # doesn't.
+            siblings = list(state.group("accounts", account.owner))
+            extra = excess * series.denomination
+            # Fill the recipient up, so that the step's gain just fits the maximum, or just doesn't.
             if rules.max_balance and (gain > 0 or (is_promise and self._plan.one_in(2))):
                 room = rules.max_balance - sum(
                     state.balance(sibling, id_).total for sibling in siblings
                 )
                 room += extra - gain if gain else 0
-                lots, target = (
-                    list(self._collected(id_, room, siblings)),
-                    self._plan.stream.pick(siblings),
-                )
+                lots = list(self._collected(id_, room, siblings))
+                target = self._plan.stream.pick(siblings)
                 if sum(lot.amount for _, lot in lots) == room:
                     yield self._seizure("holding", lots, target)
                 else:
                     yield self._issue("holding", series, room, target)
-            # Let the sender first transfer away what its limit for a window of days still allows.
+            # The series limits what an owner sends within some days. Use up that allowance first.
             if rules.window_limit and gain < 0:
                 window = self._effect.entries.get((kinds.WINDOW, account.owner, id_))
                 room = rules.window_limit - getattr(window, "sent", -gain) + extra
@@ -269,20 +268,21 @@ class Conditions:
                 body = tx.Transfer(source=account.id, target=target, amount=tx.Money(id_, room))
                 yield Change("window", [*stock, Draft(account.owner, body)], [])
 
-    def _issue_limits(self, series: Series, beyond: int) -> Iterator[Change]:
-        """Take away the metal, or let another issue use up the supply limit, backing or cap."""
+    def _issue_limits(self, series: Series, excess: int) -> Iterator[Change]:
+        """For a step that issues securities: lower the attested metal, or let another issue use up
+        the series' supply limit, its backing or the cap on all issues."""
         state = self._state
         issued = sum(
             posting.delta for posting in self._effect.postings if posting.asset == series.id
         )
         if issued <= 0:
             return
-        needed = state.outstanding(series.id) + issued - beyond * series.denomination
-        # Collect the limits on the outstanding amount, by the kind of change that would use each
-        # up.
+        needed = state.outstanding(series.id) + issued - excess * series.denomination
+        # The limits on the outstanding amount, by the kind of change that uses each up.
         limits = {"supply": series.rules.supply_limit}
         if attestation := state.get((kinds.ATTESTATION, series.id)):
-            if self._plan.one_in(2):  # alone, because another issue brings its own attestation
+            # Propose this change alone, because any other issue would attest the metal again.
+            if self._plan.one_in(2):
                 less, again = (
                     self._attest(series.id, units) for units in (needed, attestation.fine_units)
                 )
@@ -292,13 +292,12 @@ class Conditions:
         if asset := state.get((kinds.ASSET, series.underlying)):
             limits["asset"] = asset.value
         # The programme cap limits the value of all series together, in US cents.
-        before, after = (
-            state.get(kinds.PROGRAMME) or Programme(),
-            self._effect.entries.get(kinds.PROGRAMME),
-        )
+        before = state.get(kinds.PROGRAMME) or Programme()
+        after = self._effect.entries.get(kinds.PROGRAMME)
         cap_cents = state.genesis.policies.programme_cap_cents
         if cap_cents and isinstance(after, Programme) and after != before:
-            cents = after.locked_cents - before.locked_cents  # rounded, so aim at half of it
+            # The value in cents is rounded, so aim to leave room for half the step, not all of it.
+            cents = after.locked_cents - before.locked_cents
             room = (cap_cents - before.locked_cents - cents // 2) * issued // cents
             limits["cap"] = needed + room - room % series.denomination
         for kind, limit in limits.items():
@@ -354,8 +353,8 @@ class Conditions:
     def _collected(
         self, asset: str, amount: int, besides: list[str]
     ) -> Iterator[tuple[str, tx.Money]]:
-        """Yield (account, amount) from the free balances of all holders ``besides`` the given
-        accounts, up to a total of ``amount``."""
+        """Gather up to ``amount`` of an asset from its holders' free balances, as (account, part).
+        The accounts in ``besides`` are left alone."""
         for account in self._state.group("holders", asset):
             part = min(amount, self._state.balance(account, asset).free)
             if part > 0 and account not in besides:

@@ -1,11 +1,14 @@
-"""Searches the combinations of failed cities and owners for those that cost the quorum.
+"""Finds the combinations of failed cities and owners that most often cost a network its quorum.
 
-``yearly`` uses this to name the main causes of downtime, and to estimate P(no quorum) where
-``exact`` gives up. A *unit* is a city or owner; ``model`` explains the complex probabilities.
-The search decides one unit at a time and keeps a bounded number of partial combinations. It ranks
-them by an upper bound on their share of P(no quorum). Keeping the best (beam search) finds the
-largest contributors. Keeping a weighted sample (the resampling of Fearnhead and Clifford) gives an
-unbiased estimate of the total.
+``yearly`` uses this to name the main causes of downtime, and to estimate P(no quorum) where the
+network is too large for ``exact``. A *unit* is a city or an owner, whose validators fail together.
+Probabilities are complex numbers: the real part is the probability, and the imaginary part carries
+the rate of failures (see ``model``).
+
+With n units there are 2**n combinations. So the search adds one unit at a time, as either up or
+down, and then keeps only some of the partial combinations. It ranks them by an upper bound on their
+share of P(no quorum). Keeping the best (beam search) finds the largest causes. Keeping a weighted
+sample (the resampling of Fearnhead and Clifford) gives an unbiased estimate of the total.
 """
 
 from __future__ import annotations
@@ -65,12 +68,14 @@ def estimate(layout: Layout, seed: int) -> tuple[complex, float]:
 
 
 def _tails(layout: Layout) -> list[list[float]]:
-    """Upper bounds on the probability of quorum loss, by the number of cities and owners already
-    considered and the number of validators already down. Overlaps count twice."""
+    """Return ``tails``, where ``tails[i][k]`` bounds the probability of losing the quorum if units
+    0 to i have taken down k validators. It is only an upper bound, because a validator that is in
+    several failed units is counted for each."""
     counts = layout.own_failures(layout.everyone, layout.halt)
     tails = []
     for unit, mask in reversed(layout.shared):
         tails.append(list(accumulate(p.real for p in reversed(counts))))
+        # The distribution of the validators that this unit takes down: none, or all of its own.
         alone = [1 - unit.down, *[0j] * (mask.bit_count() - 1), unit.down]
         counts = add(alone, counts, layout.halt)
     return tails[::-1]
@@ -79,17 +84,18 @@ def _tails(layout: Layout) -> list[list[float]]:
 def _search(
     layout: Layout, tails: list[list[float]], keep: Callable[[list[Combination]], list[Combination]]
 ) -> list[Combination]:
+    """Build the combinations unit by unit. ``keep`` prunes the ranked list after each unit."""
     combinations = [Combination(1, 1, 0, ())]
     for (unit, covered), tail in zip(layout.shared, tails, strict=True):
-        down, longer = unit.down, []
+        down, extended = unit.down, []
         for _, before, mask, failed in combinations:
-            for p, now, units in (
+            for p, lost, units in (
                 (before * (1 - down), mask, failed),
                 (before * down, mask | covered, (*failed, unit)),
             ):
-                if bound := p.real * tail[min(now.bit_count(), layout.halt)]:
-                    longer.append(Combination(bound, p, now, units))
-        combinations = keep(sorted(longer, key=lambda combination: -combination.bound))
+                if bound := p.real * tail[min(lost.bit_count(), layout.halt)]:
+                    extended.append(Combination(bound, p, lost, units))
+        combinations = keep(sorted(extended, key=lambda combination: -combination.bound))
     return combinations
 
 

@@ -1,11 +1,11 @@
-"""Finds the *shortfalls* of a run: periods in which a vault held less of a commodity, such as gold,
-than there were tokens for it.
+"""Finds the *shortfalls* of a run: periods in which a vault held too little to back its tokens.
 
-A vault states its stock in two ways. The ledger records a VAULT_REPORT of any size, but refuses a
-VAULT_ATTEST below the supply. That refusal still tells what the vault has, so it counts here.
+A *series* of tokens stands for a commodity in a vault, such as gold. The vault states its stock in
+two ways. The ledger records a VAULT_REPORT of any size, but refuses a VAULT_ATTEST that is below
+the supply of tokens. The refused attestation still tells what the vault has, so it counts here.
 
-A report takes effect here when the vault counted, even if it reached the ledger late or never. So
-trades made in the meantime belong to the shortfall. An attestation counts as of its arrival.
+A report takes effect here at the time when the vault counted, even if it reached the ledger late or
+never. So trades made in the meantime belong to the shortfall. An attestation counts on its arrival.
 """
 
 from __future__ import annotations
@@ -54,16 +54,18 @@ class _Count(NamedTuple):
     statement: StockStatement
     at_us: int
     is_recorded: bool = False
+    """Whether the ledger knows of the statement."""
     is_undelivered: bool = False
+    """Whether it is a planned report that never got into a block."""
 
 
 def statement_of(
     body: tx.Body | None, code: str, detail: str, data: Mapping[str, str]
 ) -> StockStatement | None:
-    """The statement in a receipt of the ``STATEMENT_TYPES``. A refusal for any other reason than
-    the quantity has none, because its sender may not even be the series' vault."""
+    """Extracts the vault's statement from a transaction and its receipt. Returns None if it was
+    refused for any reason other than the quantity, since its sender may not even be the vault."""
     if isinstance(body, tx.VaultReport):
-        # A report without an amount only confirms the ledger's figure, and so takes back nothing.
+        # A report without an amount only confirms the ledger's figure, and so is no new count.
         if body.amount is None or code != OK:
             return None
         return StockStatement(body.series, body.amount, redeemed=body.redeemed)
@@ -94,8 +96,8 @@ def shortfalls_of(
     units: Mapping[str, str],
     expected: Sequence[ExpectReceipts],
 ) -> tuple[Shortfall, ...] | None:
-    """A run's shortfalls, the lowest share first; None if no vault has stated a stock."""
-    # A long chain is read from a file, which only a run with a commodity needs.
+    """A run's shortfalls, the worst backed first; None if no vault has stated a stock."""
+    # Skip runs without a commodity, because reading a long chain from its file is slow.
     if not any(unit in COMMODITY_UNITS for unit in units.values()):
         return None
     row_at = {row.position: row for row in rows}
@@ -106,7 +108,7 @@ def shortfalls_of(
             at_us = row.executed_us if row else None
             vaults.take_counts(block.header.time_us if at_us is None else at_us)
             statement = _statement_at(block, receipt) if receipt.type == "VAULT_ATTEST" else None
-            if statement and (receipt.code == OK or _is_unexpected(row, expected)):
+            if statement and (receipt.code == OK or _shows_shortfall(row, expected)):
                 made_us = row.start_us if row else block.header.time_us
                 count = _Count(statement, made_us, is_recorded=receipt.code == OK)
                 vaults.on_attestation(count, at_us)
@@ -122,8 +124,9 @@ def shortfalls_of(
 def _reported_counts(
     chain: Iterable[Block], rows: Iterable[RequestRow], row_at: Mapping[Position | None, RequestRow]
 ) -> Iterator[_Count]:
-    """The counts in the reports of a chain, and then those that were due and are in no block."""
-    keepers: dict[str, str] = {}
+    """Yields the counts of the reports in the chain, and then of the planned reports that never got
+    into a block."""
+    keepers: dict[str, str] = {}  # series -> its vault
     for block in chain:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             # A count that a later one has overtaken is refused, but it was true in its time.
@@ -143,7 +146,7 @@ def _reported_counts(
         if not isinstance(body, tx.VaultReport) or body.amount is None:
             continue
         if keepers.get(body.series) == row.client and row.plan.expect_code in ("", OK, ANY_CODE):
-            # The plan of an `attest` lacks the total, which the dispatcher fills in.
+            # For the action `attest`, the redeemed total is only filled in when the report is sent.
             redeemed = None if row.plan.verb else body.redeemed
             statement = StockStatement(body.series, body.amount, redeemed=redeemed)
             yield _Count(statement, _counted_us(body, row.start_us), is_undelivered=True)
@@ -154,11 +157,12 @@ def _counted_us(report: tx.VaultReport, due_us: int) -> int:
     return due_us if report.counted_us is None else min(report.counted_us, due_us)
 
 
-def _is_unexpected(row: RequestRow | None, expected: Sequence[ExpectReceipts]) -> bool:
-    """Whether a refused attestation is a script's own, and the scenario doesn't expect its code.
+def _shows_shortfall(row: RequestRow | None, expected: Sequence[ExpectReceipts]) -> bool:
+    """Whether a refused attestation is evidence of a shortfall.
 
-    A workload or an ``issue`` attests only what it has planned to mint. If others have minted too,
-    the ledger refuses that although nothing is missing.
+    It must have been written by hand in a script, and the scenario must not expect its refusal. A
+    generated attestation covers only what its generator planned to mint. If others have minted too,
+    it is refused although nothing is missing.
     """
     if not (row and row.plan and row.plan.is_scripted) or row.plan.expect_code == E_BACKING:
         return False
@@ -175,10 +179,10 @@ class _Vaults:
 
     def __init__(self, units: Mapping[str, str], counts: Iterable[_Count]) -> None:
         self._units: Final = units
-        self._ahead: Final = defaultdict[str, deque[_Count]](deque)
+        self._pending: Final = defaultdict[str, deque[_Count]](deque)
         """Series -> the reported counts that have not taken effect yet, in order of time."""
         for count in sorted(counts, key=lambda count: count.at_us):
-            self._ahead[count.statement.series].append(count)
+            self._pending[count.statement.series].append(count)
         self._counted_us: Final = Counter[str]()
         """Series -> the time of the last reported count that has taken effect."""
         self._latest: Final[dict[str, _Count]] = {}
@@ -187,7 +191,7 @@ class _Vaults:
         self._redeemed: Final = Counter[str]()
         self._changed_us: Final = Counter[str]()
         """Series -> when its stock or supply last changed."""
-        # A commodity is never given at genesis, and is minted only after a statement.
+        # The supply starts at 0: a genesis has no commodity tokens, and minting needs a statement.
         self._supply: Final = Counter[str]()
         self.lasting: Final[dict[str, Shortfall]] = {}
         """Series -> its shortfall that is not over yet."""
@@ -196,7 +200,7 @@ class _Vaults:
     def take_counts(self, now_us: int) -> None:
         """Applies the reported counts up to ``now_us``. A count waits until the chain has reached
         the redemptions that it includes."""
-        for series, counts in self._ahead.items():
+        for series, counts in self._pending.items():
             while counts and counts[0].at_us <= now_us:
                 included = counts[0].statement.redeemed or 0
                 if included > self._redeemed[series] and now_us < NEVER_US:
@@ -206,7 +210,7 @@ class _Vaults:
                 self._apply(count, max(count.at_us, self._changed_us[series]))
 
     def on_attestation(self, count: _Count, at_us: int | None) -> None:
-        """Apply an attestation, unless the vault has counted again while it was under way."""
+        """Apply an attestation, unless a later count has already been applied."""
         if count.at_us >= self._counted_us[count.statement.series]:
             self._apply(count, at_us)
 
@@ -218,6 +222,7 @@ class _Vaults:
         self._review(series, at_us)
 
     def on_business(self, receipt: Receipt, at_us: int | None) -> None:
+        """Follow a successful transaction's effect on the supply, the stock and the shortfalls."""
         if any(posting.asset in self.lasting for posting in receipt.postings):
             self._count_deals(receipt)
         for series, change in receipt.minted:
@@ -230,6 +235,7 @@ class _Vaults:
             self._review(series, at_us)
 
     def _count_deals(self, receipt: Receipt) -> None:
+        """Add what a receipt sold or redeemed to the totals of the ongoing shortfalls."""
         for deal in settled_deals(receipt.type, dict(receipt.data), receipt.postings):
             if not (deal.quantity and (shortfall := self.lasting.get(deal.asset))):
                 continue

@@ -1,7 +1,8 @@
 """Condenses rows of the settlement table to totals and a short list of the worst rows.
 
 The summary uses this for all settlements, and separately for *obligations*, the payments that are
-owed, such as coupons. A ``Movement`` has one amount per account: a coupon has one for each holder.
+owed, such as coupons. A row (``Movement``) has one amount per account: a coupon has one for each
+holder. ``day_us`` is the length of a business day in simulated time.
 """
 
 from __future__ import annotations
@@ -63,6 +64,7 @@ def summarise(
     if by_value:
         totals.sort(key=lambda total: -(total.amount or total.quantity))
     totals.sort(key=lambda total: OUTCOMES.index(total.outcome))
+    # If there are too many totals, leave out the routine ones first.
     kept = totals if len(totals) <= MAX_TOTALS else sorted(totals, key=_is_routine)[:MAX_TOTALS]
     return Obligations(
         counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
@@ -102,7 +104,7 @@ def late_coupon_days(rows: Iterable[Movement], day_us: int) -> int:
     for row in rows:
         if row.kind == "coupon":
             key = (row.series, row.reference)
-            # A late or failed coupon counts as at least 1 microsecond late, and so as a day.
+            # The Boolean counts as 1 microsecond, so a late or failed coupon rounds up to a day.
             longest_us[key] = max(
                 longest_us[key], row.lateness.business_us, row.outcome in BREACHES
             )
@@ -115,8 +117,9 @@ def interleaved(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
 
 
 def _worst(rows: Sequence[Movement], day_us: int, by_value: bool) -> Iterator[Obligation]:
-    """Yields up to ``MAX_WORST`` rows: those with the longest delay and then the largest amount or,
-    with ``by_value``, the largest of each asset in turn."""
+    """Yields up to ``MAX_WORST`` obligations, by longest delay and then by largest amount. With
+    ``by_value``, it yields the largest of each asset, then the second largest, and so on."""
+    # Asset (or "") -> sort keys of (-wait, -value, index of the row, account).
     ranks: dict[str, list[tuple[int, int, int, str]]] = defaultdict(list)
     for place, row in enumerate(rows):
         if by_value:
@@ -138,6 +141,7 @@ def _is_routine(total: Total) -> bool:
 
 
 def _shared_reference(row: Movement) -> str:
+    """The reference by which to group a row; "" for kinds in which each row has its own."""
     return "" if row.kind in ("trade", "payment", "claim") else row.reference
 
 
@@ -217,7 +221,7 @@ def _listed(row: Movement, account: str, day_us: int) -> Obligation:
 
 
 def limit_of(row: Movement) -> Limit | None:
-    """The limit at which the ledger refused a row, if it did."""
+    """Names the cap that made the ledger refuse a row, such as the size of the queue, if any."""
     limits: dict[details.Template, Limit] = {
         details.ISSUANCE_CAP: "programme",
         details.SUPPLY_LIMIT: "series",

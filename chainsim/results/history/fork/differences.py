@@ -1,8 +1,8 @@
-"""Compares the branches of a fork: which transactions and balances differ, and what was spent
-twice.
+"""Compares the branches of a fork: differing transactions and balances, and double spending.
 
 Everything is derived from the receipts in the branches' blocks. ``split`` is the first height at
-which the branches have different blocks.
+which the branches have different blocks. A *posting* is one change of a balance in a receipt.
+``tree.errors`` has the wrong postings that a ``diverge`` fault injected without any receipt.
 """
 
 from __future__ import annotations
@@ -39,8 +39,8 @@ from scenarios.schema import Scenario
 def differences_of(
     tree: BlockTree, split: int, chains: Mapping[Branch, Hashes], books: Books, scenario: Scenario
 ) -> Differences | None:
-    """Compares the branches at the greatest height that all of them reached, since a branch that is
-    only longer disputes nothing. Returns None if their blocks don't show the differences."""
+    """Compares the branches up to the greatest height that all of them reached; later blocks have
+    no rivals. Returns None if blocks are missing, or if they don't explain the difference."""
     branches = {}
     for branch, chain in chains.items():
         top = max(chain)
@@ -57,13 +57,13 @@ def differences_of(
     # Balances can be computed only if all blocks before the split are known.
     if any(sum(1 for _ in tree.lineage(split - 1, header.parent)) < split - 1 for header in rivals):
         return None
-    # A short branch that was abandoned must not hide what the remaining ones dispute.
+    # Ignore branches that all validators have left, because a short one would limit the comparison.
     with_validators = {branch: blocks for branch, blocks in branches.items() if branch.validators}
     branches = with_validators if len(with_validators) > 1 else branches
     length = min(map(len, branches.values()))
     compared = [blocks[:length] for blocks in branches.values()]
     shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
-    shared.update(opening_balances(books.genesis))
+    shared.update(opening_balances(books.genesis))  # now the balances just before the fork
     series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
     units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
     balances = _balances(shared, [_changes(blocks, tree) for blocks in compared], books)
@@ -72,7 +72,7 @@ def differences_of(
         height=split + length - 1,
         balances=tuple(sorted(balances, key=lambda balance: -_at_stake(balance, units, valuation))),
         transactions=tuple(_transactions(compared)),
-        later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
+        later_transactions=tuple(len(_receipts(blocks[length:])) for blocks in branches.values()),
         units=units,
         spent_twice=tuple(_spent_twice(shared, compared)),
         first_block=tuple(_contrasts([blocks[0].batch for blocks in compared])),
@@ -80,6 +80,7 @@ def differences_of(
 
 
 def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
+    """Yields the respects in which the branches' first batches differ."""
     orders = {tuple(request.digest for request in batch.requests) for batch in batches}
     if len(orders) > 1:
         yield "order" if len(set(map(frozenset, orders))) == 1 else "transactions"
@@ -92,14 +93,16 @@ def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
 def _spent_twice(
     shared: Counter[BalanceKey], branches: Iterable[Sequence[Block]]
 ) -> Iterator[tuple[str, str, int]]:
-    """Yields the overdrafts that honouring the payments of all branches would cause."""
-    # Equal payments on two branches are one, even if it was sent again under another number.
+    """Yields (account, asset, amount) for each overdraft that would arise if the payments of all
+    branches were honoured. ``shared`` has the balances before the fork."""
+    # A payment that is on several branches counts once, even if it has different request numbers.
     moves = Counter[tuple[str, tuple[Posting, ...]]]()
     for blocks in branches:
         moves |= Counter((receipt.type, receipt.postings) for receipt in receipts_of(blocks))
     remaining = +shared
     for type_, postings in moves.elements():
-        # Other debits may be two versions of one settlement, so they prove nothing.
+        # Count all credits, but only the debits of simple payments. Two other debits, such as those
+        # of an auction, might be two versions of the same settlement.
         is_payment = type_ in PAYMENTS and len(postings) == 2
         for posting in postings:
             if is_payment or posting.delta > 0:
@@ -138,20 +141,21 @@ def _at_stake(balance: DisputedBalance, units: Units, valuation: Valuation) -> F
     return worth / Fraction(10) ** places_of(valuation.unit_of(currency), units.decimals)
 
 
-def _results(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
+def _receipts(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
     """The receipt of each transaction by its party, number and type."""
     results: dict[tuple[str, int, str], Receipt] = {}
     for block in blocks:
         for receipt in user_receipts(block):
             key = receipt.client, receipt.number, receipt.type
-            # Of a request that was decided twice, the receipt that used up its number counts.
+            # A request can be in two blocks. If its first receipt only rejected the envelope (such
+            # as the signature), the request wasn't executed then, so the later receipt counts.
             if key not in results or results[key].code in ENVELOPE_CODES:
                 results[key] = receipt
     return results
 
 
 def _transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
-    results = [_results(blocks) for blocks in branches]
+    results = [_receipts(blocks) for blocks in branches]
     for key in sorted(set().union(*results)):
         receipts = [branch_results.get(key) for branch_results in results]
         # A receipt's place in its block is no part of its result.

@@ -1,9 +1,12 @@
 """Decides when each row of the table of settlements was due, and whether it settled by then.
 
-A row is due at the earliest of its limits: a deadline that its sender stated, the close of
-business, and the end of its value date. An *extension* keeps the market open after the regular
-close, and can so save a row. A *verb without* ``at`` is a scenario's action that has no planned
-time, and follows the one before it. ``table`` passes each row through ``Deadlines.judge``.
+A row (``Movement``) is one payment, trade, coupon or the like in a run. It is due at the earliest
+of its limits: a deadline that its sender stated, the close of business, and the end of its value
+date. An *extension* keeps the market open after the regular close, so that the row can still be on
+time. ``table`` passes each row through ``Deadlines.judge``.
+
+The *plan* is the scenario's list of timed transactions (*steps*). A *verb* is an action in it, such
+as ``pay``. A verb without the field ``at`` has no time of its own, and follows the one before it.
 """
 
 from __future__ import annotations
@@ -21,7 +24,7 @@ from scenarios.values.units import CLOCK_DAY_US
 
 _NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
 """A sender may state any deadline. One that is a thousand years away counts as none."""
-_PUNCTUAL: Final = Lateness()
+_NO_LATENESS: Final = Lateness()
 
 
 class Deadlines(NamedTuple):
@@ -29,6 +32,7 @@ class Deadlines(NamedTuple):
 
     clock: BusinessClock
     real: RealCalendar | None
+    """The real dates, if the run is a deployment of real processes; None in a simulation."""
     closed: ClosedDays
     end_us: int
     """The time up to which the delay of an unpaid row counts."""
@@ -39,18 +43,17 @@ class Deadlines(NamedTuple):
     duration_us: int = 0
     """The planned end of the run. Until then, an extended day may still save an unsettled row."""
     is_cut: bool = False
-    """Whether the plan goes on after that end, as in a run that was saved half-way."""
+    """Whether the run was cut short, so that the plan has steps after ``duration_us``."""
     first_fault_us: int | None = None
     foresees_us: int = 0
-    """The end of the last day, if the run is idle (nothing more would happen in it). A row that is
-    due by then has failed already if its parties have given it up, because no further attempt is
-    planned."""
+    """If nothing more is going to happen in the run: the end of its last day. A row that its
+    parties have given up counts as unpaid if it is due by then, even if the run ended earlier."""
     starts_us: Mapping[int | None, int] = {}
     """The time from which the delay of a verb without ``at`` counts, by position in the plan."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
-        due, plan, lateness = self._due(row), row.plan, _PUNCTUAL
+        due, plan, lateness = self._due(row), row.plan, _NO_LATENESS
         if row.kind == "trade" and due.date and plan.at_us is not None:
             # It may have been matched days before it could settle.
             plan = replace(plan, at_us=max(plan.at_us, self.clock.start_of(due.date) or 0))
@@ -72,7 +75,8 @@ class Deadlines(NamedTuple):
         )
 
     def _only_took_its_turn(self, row: Movement, settled_us: int) -> bool:
-        """Whether a verb without ``at``, which just follows others, settled before any fault."""
+        """Whether a row is late only because its verb has no ``at`` and waited for those before it.
+        That is assumed if it settled before the first fault."""
         step = row.plan.origin.plan if row.plan.origin else None
         is_calm = self.first_fault_us is None or settled_us < self.first_fault_us
         return bool(is_calm and step and step.verb and step.verb.spec.at is None)
@@ -94,7 +98,8 @@ class Deadlines(NamedTuple):
             if _is_given_up(row):
                 until_us = max(until_us, self.foresees_us)
             if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
-                until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
+                # Its step lies beyond the end of the run, so don't blame it for a later deadline.
+                until_us = min(until_us, self.duration_us)
             is_overdue = due.at_us is not None and due.at_us <= until_us
             if not (is_overdue or self._is_refused_for_good(row)):
                 return "open"
@@ -122,7 +127,7 @@ class Deadlines(NamedTuple):
         clock, due = self.clock, row.due
         day, limits_us = due.date, [self._real_end_us(due)]
         if (agreed_us := due.agreed_us) is not None and clock.timed:
-            # After the close or on a closed day, it is the next business day's trade.
+            # A trade that is agreed after the close or on a closed day belongs to the next day.
             if clock.hours or agreed_us not in clock.days:
                 limits_us.append(close_us := clock.cut_off(agreed_us))
                 agreed_us = close_us - 1
@@ -130,11 +135,13 @@ class Deadlines(NamedTuple):
             day = clock.today(agreed_us) if clock.has_day_at(agreed_us) else None
         if day:
             limits_us.append(clock.end_of(day))
+        # A requested payment is due at the next close after the request.
         requested_us = due.requested_us if clock.timed or not row.is_owed else None
         if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
             limits_us.append(clock.cut_off(requested_us))
         at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
+        # Name the limit that came first, and let an extension of the day replace a regular close.
         deadline: Deadline | None = None
         if at_us is not None and at_us != day_end_us:
             deadline = "stated"
@@ -150,7 +157,8 @@ class Deadlines(NamedTuple):
         return replace(due, date=day, at_us=at_us, overtime=overtime, deadline=deadline)
 
     def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
-        """The time that an extension can give a row; None unless it is outstanding at a close."""
+        """The period by which an extension could postpone ``due_us``. None unless that is a closing
+        time at which the row was still outstanding."""
         hours, has_ended = self.clock.hours, row.ending and (row.ended_us or 0) <= due_us
         if hours is None or has_ended or hours.close_after(due_us - 1) != due_us:
             return None

@@ -1,11 +1,16 @@
 """Derives the ``Findings`` of a stress test, such as its largest failure, from its ranked runs.
 
-Each run (*row*) takes one *target*, such as a city or a bank, down from some start. A *remedy* or
-*setting* is a combination of the other varied values, and a *sample* is one day and seed. A row is
-*screened* (a quick estimate) unless a full run has *confirmed* it.
+A stress test simulates many outages, such as "Lagos is down from 10:00", and ranks their harm.
 
-A *hold-up* is the most value that waits at one moment because of the outage, and a *halt* a stop of
-the whole network. A *setback* is a group of settlements that were delayed or failed for one reason.
+- Each run (*row*) takes one *target*, such as a city or a bank, down from some start time. Its
+  *point* is the combination of values that the test gave to the scenario's fields.
+- The test may repeat all outages under several *settings* (or *remedies*), such as with and without
+  a standby site, and on several *samples*, each of which is one day and seed.
+- A row is *screened* (a quick estimate) unless a full run has *confirmed* it.
+- A *hold-up* is the most value that waits at one moment because of the outage, and a *halt* is a
+  stop of the whole network.
+- A full run also has a *story*: its account of what happened. That lists *setbacks*, which are
+  groups of settlements that were delayed or failed for one reason.
 """
 
 from __future__ import annotations
@@ -58,7 +63,7 @@ from scenarios.values.units import MINUTE_US
 
 
 class Analysis:
-    """The runs of a test with their scenarios and names, and the ``findings`` that follow."""
+    """Computes ``findings`` from a ranking, and gives access to the runs behind them."""
 
     def __init__(self, ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> None:
         self.scenarios: Final = scenarios
@@ -74,9 +79,10 @@ class Analysis:
         has_seeds = len({row.seed for row in self.rows}) > 1
         self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
         self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
+        """Whether the runs differ in their remedy, so that a target's name must include it."""
         self._scope: Final = self._scope_of(self.rows)
-        # Find each target's longest halt. An estimate may assume a worse leader than any run has
-        # met, so the longest confirmed halt caps the others.
+        # Find each target's longest halt. An estimate can overstate a halt, because it assumes that
+        # the worst possible validator leads. So the longest confirmed halt caps all others.
         confirmed = [row for row in self.rows if not row.is_screened and ranking.is_complete]
         longest_us = max(row.halt_us for row in confirmed or self.rows)
         halts_us: dict[str, int] = {}
@@ -159,6 +165,7 @@ class Analysis:
         return next(iter(varied or faults), None)
 
     def _start(self, row: RunRow) -> datetime | None:
+        """The date and time at which a run's outage begins; None if an event triggers it."""
         fault = self._fault(row)
         if fault is None or fault.when is not None:
             return None
@@ -181,6 +188,7 @@ class Analysis:
     def _scope_of(self, rows: Sequence[RunRow]) -> Scope:
         """Count the targets, starts, days and samples that these runs cover."""
         ranking = self.ranking
+        # The planned grid of targets and starts, without those added by the search for the worst.
         grid = [row for row in rows if not ranking.outage(row).is_added]
         # An interruption may have left nothing but added outages.
         samples = by_sample(ranking, grid or rows)
@@ -217,19 +225,20 @@ class Analysis:
         )
 
     def _section(self, asset: str) -> Section:
-        """Collect the findings on one asset."""
+        """Collect the findings on one asset. ``quoted`` picks the run to cite for each of them."""
         quoted_runs = quoted(self.ranking, self.rows, asset)
-        order = sorted(
+        ranked = sorted(
             self.rows, key=lambda row: list(self.ranking.badness(row, asset)), reverse=True
         )
         worst_runs: dict[str, RunRow] = {}
-        for row in filter(None, (quoted_runs.worst, *order)):
+        for row in filter(None, (quoted_runs.worst, *ranked)):
             worst_runs.setdefault(self._target(row), row)
         # With several samples, find the most critical target of each.
         critical: dict[str, str | None] = {}
         for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
             sample = quoted(self.ranking, rows, asset)
-            # The worst run by hold-up may be a brief one, which makes no target critical.
+            # If runs are ranked by hold-up, the top one may be too brief to matter. `hold_up` is
+            # the largest one that lasts.
             worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
             critical[self._sample(rows[0])] = self._target(worst) if worst else None
         return Section(
@@ -239,12 +248,12 @@ class Analysis:
             if quoted_runs.hold_up
             else None,
             failure=self._failure(quoted_runs.failure, asset) if quoted_runs.failure else None,
-            finish=self._finish(quoted_runs.finish, asset) if quoted_runs.finish else None,
-            overrun=self._finish(quoted_runs.overrun, asset) if quoted_runs.overrun else None,
+            finish=self._late_finish(quoted_runs.finish, asset) if quoted_runs.finish else None,
+            overrun=self._late_finish(quoted_runs.overrun, asset) if quoted_runs.overrun else None,
             targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
             critical=critical,
             has_brief_hold_ups=any(row.money.is_briefly_held_up(asset) for row in self.rows),
-            failures=self._failures(list(filter(None, (quoted_runs.failure, *order))), asset),
+            failures=self._failures(list(filter(None, (quoted_runs.failure, *ranked))), asset),
         )
 
     def _failures(self, rows: Sequence[RunRow], asset: str) -> tuple[Outage, ...]:
@@ -262,6 +271,8 @@ class Analysis:
         return self.outage(row, asset) if row else None
 
     def _hold_up(self, row: RunRow, institution: RunRow | None, asset: str) -> LargestHoldUp:
+        """Describe the largest hold-up, ``row``. ``institution`` is the run with the largest one
+        that a single institution causes, and is mentioned too if ``row`` is of another kind."""
         scenario = self.scenarios[row.point]
         fault = self._fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
@@ -272,7 +283,7 @@ class Analysis:
         if self.ranking.outage(row).is_institution:
             institution = None
         return LargestHoldUp(
-            equals=self._equals(row, lambda other: other.money.lasting_hold_up(asset)),
+            equals=self._equally_bad(row, lambda other: other.money.lasting_hold_up(asset)),
             outage=self.outage(row, asset),
             quorum=Quorum(committee.n, committee.quorum, len(lost), lost >= set(committee.leaders)),
             setbacks=_setbacks(row, asset),
@@ -286,11 +297,13 @@ class Analysis:
             setbacks=tuple(part for part in _setbacks(row, asset) if part.result in FAILURES),
             failing_outages=len(failing),
             are_all_at_auctions=all(map(self._is_at_auction, failing)),
-            equals=self._equals(row, lambda other: other.money.amount(asset, "value_failed") or 0),
+            equals=self._equally_bad(
+                row, lambda other: other.money.amount(asset, "value_failed") or 0
+            ),
         )
 
-    def _equals(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
-        """The other targets with an outage that does the ``harm`` of ``row``, to within 1 %."""
+    def _equally_bad(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
+        """The other targets that have an outage with at least 99 % of the ``harm`` of ``row``."""
         largest = harm(row)
         targets = [self._target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
         return tuple(target for target in dict.fromkeys(targets) if target != self._target(row))
@@ -306,7 +319,8 @@ class Analysis:
             return False
         return from_us - fault.for_ <= self.start_us(row) <= until_us
 
-    def _finish(self, row: RunRow, asset: str) -> LateFinish | None:
+    def _late_finish(self, row: RunRow, asset: str) -> LateFinish | None:
+        """Describe a run in which settlement goes on after the market's closing time."""
         overrun = row.money.overrun(asset)
         assert overrun is not None
         late_us = whole_minutes(overrun.late_us) * MINUTE_US

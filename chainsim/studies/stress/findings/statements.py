@@ -1,6 +1,6 @@
-"""The headline findings of a stress test, in at most three sentences each.
+"""Words the headline findings of a stress test, which simulates many outages and ranks their harm.
 
-They appear in the terminal and on the first sheet of the printable report. They name the largest
+They appear in the terminal and on the first page of the printable report. They name the largest
 *hold-up* (the most value that waits at one moment because of an outage), the longest *halt* (a stop
 of all settlement), the largest failure, and the latest finish after the market's close. A *target*
 is what an outage takes down, such as a city, a bank or a pair of banks.
@@ -25,12 +25,15 @@ from chainsim.support.text.quantities import long_duration, plural
 from scenarios.values.units import MINUTE_US
 
 MAX_REASONS: Final = 2
-"""The number of ways of failing that the details of the largest failure describe."""
+"""The maximum number of reasons that are described for the largest failure."""
 
 
 class Statement(NamedTuple):
-    """One finding in words. ``outage``, ``summary`` and ``remark`` are one clause each, or empty,
-    so a finding has at most three sentences. Anything further belongs in ``details``."""
+    """One finding in words, such as the ``heading`` "Largest hold-up" with its ``amount``.
+
+    ``outage`` names the outage, ``summary`` explains the harm and ``remark`` adds to that. Each is
+    one clause or empty, so a finding has at most three sentences. The rest belongs in ``details``.
+    """
 
     heading: str
     amount: str
@@ -38,12 +41,12 @@ class Statement(NamedTuple):
     summary: str = ""
     remark: str = ""
     details: tuple[str, ...] = ()
-    """Clauses for a later sheet, which may list banks."""
+    """Clauses for a later page of the report, which has room for lists of banks."""
     is_loss: bool = False
 
     @property
     def label(self) -> str:
-        """The sentence that names the outage. A target's id keeps its spelling."""
+        """``outage`` as a sentence. It isn't capitalised, since it may begin with a target's id."""
         return f"{self.outage}." if self.outage else ""
 
     @property
@@ -53,12 +56,13 @@ class Statement(NamedTuple):
 
 
 def statements(wording: Wording) -> Iterator[Statement]:
-    """Yield the findings, after the worst outage if another figure ranks the test."""
+    """Yield the findings in the order of the report. If the user ranked the outages by a figure
+    other than hold-up or failed value, the worst outage by that figure comes first."""
     findings, worst = wording.findings, wording.section.worst
     if worst and findings.ranked_by not in (HELD_UP, "value_failed"):
         heading = f"Worst by {wording.figure_name}"
         yield Statement(heading, wording.figure(worst), _named(worst), reasons.stop(worst))
-    if findings.without_outage:
+    if findings.without_outage:  # the figures of a normal day, which exist if any money moves
         yield _hold_up(wording)
         yield from _single_institution(wording)
         yield from _other_halts(wording)
@@ -78,8 +82,8 @@ def _named(outage: Outage, remark: str = "") -> str:
 
 
 def _ties(equals: Sequence[str], of_many: str, of_one: str) -> str:
-    """The end of a label, which names or counts the targets that do equal harm. ``of_many`` and
-    ``of_one`` are the predicate in the plural and in the singular."""
+    """A clause about the other targets (``equals``) that do as much harm. ``of_many`` and
+    ``of_one`` are its verb phrase in the plural and in the singular."""
     if len(equals) > reasons.MAX_NAMES:
         return f"; {len(equals):,} other targets {of_many}"
     return f"; an outage of {' or '.join(equals)} {of_one}" if equals else ""
@@ -95,7 +99,7 @@ def _hold_up(wording: Wording) -> Statement:
     finding = wording.section.hold_up
     if finding is None or (held := finding.outage.hold_up) is None:
         predicate = f"delays a settlement{wording.shortest_wait()}"
-        return _nothing(wording, heading, predicate)._replace(remark=_halts(wording))
+        return _nothing(wording, heading, predicate)._replace(remark=_halts_clause(wording))
     remark = _ties(finding.equals, "hold up as much", "holds up as much")
     if not remark and wording.findings.scope.starts > 1 and finding.outage.when:
         remark = ", the worst of the tested starts"
@@ -104,7 +108,7 @@ def _hold_up(wording: Wording) -> Statement:
         wording.amount(held.value_held_up),
         _named(finding.outage, remark),
         reasons.of_hold_up(finding),
-        _wait(wording, finding.outage, held),
+        _wait_clause(wording, finding.outage, held),
         details=tuple(filter(None, _details_of_hold_up(wording, finding))),
     )
 
@@ -119,19 +123,19 @@ def _details_of_hold_up(wording: Wording, finding: LargestHoldUp) -> Iterator[st
     if len(finding.equals) > reasons.MAX_NAMES:
         yield f"an outage of {' or '.join(finding.equals)} holds up as much"
     yield reasons.main_business(finding.setbacks)
-    yield _halts(wording)
+    yield _halts_clause(wording)
     if (single := finding.institution) and single.hold_up and not finding.outage.is_pair:
         amount = wording.amount(single.hold_up.value_held_up)
         yield f"among single institutions, {single.target} holds up most: {amount}"
 
 
-def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
+def _wait_clause(wording: Wording, outage: Outage, held: HoldUp) -> str:
     """Say how long the held-up value waits, and whether it settles in the end."""
     if held.never_settled == held.value_held_up:
         return "none of this value settles"
     wait = f"waits {waits(held)}"
     if held.never_settled:
-        # More may fail after the peak, so the amount must not read as the outage's whole failure.
+        # Say "of the value held up", since the outage may make more fail after the peak.
         never = wording.amount(held.never_settled)
         return f"of the value held up, {never} never settles, and the rest {wait}"
     if outage.value_failed:  # after the peak
@@ -142,15 +146,16 @@ def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
 
 
 def _single_institution(wording: Wording) -> Iterator[Statement]:
-    """If a pair holds up most, also yield the worst single institution, which pairs would hide."""
+    """If the largest hold-up needs two institutions to fail, also yield the largest by just one."""
     finding = wording.section.hold_up
     if finding and finding.outage.is_pair and (single := finding.institution) and single.hold_up:
         amount = wording.amount(single.hold_up.value_held_up)
         yield Statement("Largest hold-up by one institution", amount, _named(single))
 
 
-def _halts(wording: Wording) -> str:
-    """Say that few outages stop all settlement, unless a finding of their own names them."""
+def _halts_clause(wording: Wording) -> str:
+    """A clause that says that no target, or only the hold-up's, halts settlement. It is empty if
+    the test is incomplete, or if halts get a statement of their own."""
     findings = wording.findings
     if not findings.is_complete or _has_other_halts(wording):
         return ""
@@ -160,7 +165,8 @@ def _halts(wording: Wording) -> str:
 
 
 def _has_other_halts(wording: Wording) -> bool:
-    """Whether the longest halt, or a target with a halt, is missing from the hold-up's text."""
+    """Whether halts need a statement of their own, because the outage with the largest hold-up
+    doesn't have the longest halt, or other targets cause halts too."""
     finding = wording.section.hold_up
     named_target = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
     longest_minutes = whole_minutes(wording.findings.longest_halt_us)
@@ -170,7 +176,7 @@ def _has_other_halts(wording: Wording) -> bool:
 
 
 def _other_halts(wording: Wording) -> Iterator[Statement]:
-    """Yield a statement on the halts that the largest hold-up doesn't cover, however harmless."""
+    """Yield the statement on the longest halt, if one is needed, even if it held up no money."""
     if not _has_other_halts(wording):
         return
     findings = wording.findings
@@ -178,7 +184,7 @@ def _other_halts(wording: Wording) -> Iterator[Statement]:
     minutes = whole_minutes(findings.longest_halt_us)
     longest = [name for name, us in halts_us.items() if whole_minutes(us) == minutes]
     groups = [(longest, "all settlement")]
-    # A standby site shortens a halt, so the heading's length may not be true of every target.
+    # Some targets may cause shorter halts, for example because they have a standby site.
     if shorter := [name for name in halts_us if name not in longest]:
         length = long_duration(max(halts_us[name] for name in shorter))
         groups.append(
@@ -235,7 +241,8 @@ def _failure(wording: Wording) -> Statement:
 
 
 def _lateness(wording: Wording) -> Iterator[Statement]:
-    """Yield the latest finish. If another outage makes more value late, yield that one first."""
+    """Yield the outage after which settlement finishes latest. If another outage pushes more value
+    past the close, yield that one first."""
     heading, scope = "Latest finish", wording.findings.scope
     close = "the close" if scope.hours else "midnight"
     finding = wording.section.finish

@@ -1,11 +1,13 @@
-"""Decides whether all queued payments of a plan are plain, and so can take the fast path.
+"""Decides whether a stress test can estimate its outages on the fast path.
 
-The *plan* is a scenario's list of transactions (*steps*). A payment is *plain* if nothing but its
-cash, its deadline and a full queue can stop it, however an outage delays or reorders the steps.
+A stress test simulates many outages of one scenario. The *fast path* (``fast_market``) speeds that
+up by handing payments straight to the ledger's queue, without transactions or blocks. This is valid
+only if every payment in the scenario's *plan* (its list of transactions, or *steps*) is *plain*:
+however an outage delays or reorders the steps, only a lack of cash, its deadline or a full queue
+can stop it.
 
-The *fast path* (``fast_market``) estimates outages by handing such payments straight to the
-ledger's queue, without transactions or blocks. Each stress test first runs without faults on both
-paths. If they differ, it falls back to the ordinary one, and says so.
+As a safeguard, each stress test first runs without faults on both paths. If they differ, it falls
+back to the ordinary one, and says so.
 """
 
 from __future__ import annotations
@@ -20,7 +22,8 @@ from nodes.ledger.transactions import PaymentQueue, decode, types_with
 from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
 HARMLESS_TYPES: Final = types_with("neutral")
-"""The other types of transaction that a plan of plain payments may contain."""
+"""The types of transaction that may accompany plain payments, since they can't block one except
+through balances and the length of the queue."""
 
 
 class PlannedPayment(PlainPayment, frozen=True, gc=False):
@@ -38,8 +41,8 @@ def plain_payments(genesis: Genesis, undisturbed: Requests) -> dict[int, Planned
     """
     if genesis.predecessor:  # a ledger that continues an earlier one may inherit queued payments
         return {}
-    # Only parties that the genesis verifies count, because an identity that rests on a later
-    # claim can expire while a payment is delayed.
+    # Only parties that the genesis verifies count. An identity that was verified later can expire
+    # while a payment is delayed.
     verified = {party.id for party in genesis.parties if party.verified}
     accounts = {account.id for account in genesis.accounts if account.owner in verified}
     has_travel_rule = genesis.policies.travel_rule_threshold is not None

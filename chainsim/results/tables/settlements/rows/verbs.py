@@ -1,8 +1,10 @@
-"""Completes the settlements of verbs with their planned times and the reasons for their failures.
+"""Corrects the rows in a run's table of settlements that stem from a scenario's verbs.
 
-A *verb* is a scenario's action of several transactions, such as ``issue``. If it fails half-way, it
-*cleans up* by cancelling its deal. On the ledger, that looks like a deal that its parties chose to
-cancel, which is no failure. This module gives such a row the verb's failure as its ending.
+A *verb* is an action, such as ``issue``, that takes several transactions (*steps*). If it fails
+half-way, it *cleans up* by cancelling its trade, auction or offer (its *deal*). On the ledger, that
+looks as if the parties had chosen to cancel, which is no failure. ``CleanedDeals`` replaces such a
+row's *ending*, the reason why it never settled, with the verb's failure. ``completed`` adds planned
+times and causes. A row's ``reference`` is the id of its deal, which is also the id of the verb.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ from scenarios.verbs.outcome import refuses_sale
 
 _DEALS: Final = ("trade", "auction", "allotment")
 _CLEANED: Final = ("cancelled", "no-bid-accepted")
+"""The endings that a clean-up leaves on the ledger."""
 
 
 class CleanedDeals:
@@ -34,13 +37,16 @@ class CleanedDeals:
             for step in requests.planned
             if step.type == "OFFER_OPEN" and step.succeeded and step.plan and step.plan.verb
         }
-        """The offers of verbs. Each has one order, so it refunds only if that fails."""
+        """The ids of the offers that verbs opened. Such an offer has a single order, so it has a
+        refund only if that order failed."""
         self._expected: Final = {
             step.plan.verb.id: Ending("planned-refusal", step.plan.expect_code)
             for step in requests.planned
             if step.plan and step.plan.verb and step.plan.expect_code not in ("", OK)
         }
-        """The verbs that are meant to fail. An allotment that lapses leaves nothing to clean up."""
+        """The ending of each verb that the scenario expects to fail. It is also needed without a
+        clean-up, for example if an allotment lapsed."""
+        # A clean-up transaction names the position of the step whose failure it follows.
         positions = {row.cleans_up for row in requests.rows if row.cleans_up is not None}
         for step in requests.planned if positions else ():
             if step.step not in positions or step.plan is None or step.plan.verb is None:
@@ -52,11 +58,11 @@ class CleanedDeals:
             self._endings[step.plan.verb.id] = ending
 
     def explained(self, rows: Iterable[Movement]) -> Iterator[Movement]:
-        """Yield the rows, each cleaned-up deal with its verb's failure as its ending."""
+        """Yield the rows, with the true ending for each deal that a failed verb cancelled."""
         for row in rows:
             failure, ending = self._endings.get(row.reference), row.ending
             if row.kind == "refund" and row.reference in self._offers:
-                continue  # It only releases a failed order's cash, and is no business of its own.
+                continue  # It only returns the cash of a failed order, which has its own row.
             if ending is None or row.kind not in _DEALS:
                 yield row
             elif failure and ending.kind in _CLEANED:
@@ -69,7 +75,8 @@ class CleanedDeals:
 def completed(
     rows: Iterable[Movement], requests: Requests, *, is_compared: bool
 ) -> Iterator[Movement]:
-    """Yield the judged rows with what only their verbs know: a planned time, and a cause."""
+    """Yield the rows with the planned time and the cause of failure that their verbs supply.
+    ``is_compared`` says whether the run is also compared with the same run without faults."""
     roots, steps = Roots(requests), requests.planned
     last_steps = {step.plan.verb.id: step.plan for step in steps if step.plan and step.plan.verb}
     orders = {
@@ -79,13 +86,14 @@ def completed(
     }
     for row in rows:
         plan, cause = row.plan, None
-        # The ledger may have refused an issue before any step was to pay for it.
+        # An issue that the ledger refused early has no paying step, so use the verb's last step.
         if row.kind in ("auction", "allotment") and (last := last_steps.get(row.reference)):
             at_us = last.at_us if plan.at_us is None else plan.at_us
             order = orders.get(row.reference)
             plan = replace(plan, at_us=at_us, source=last.path.rstrip("."), order=order)
         if plan.step is not None and not row.is_void:
-            # Whether an absence mattered is better known from the run without faults.
+            # Blame a party that couldn't send only if there is no run without faults, since that
+            # run shows more reliably whether its absence mattered.
             has_failed = row.outcome in FAILURES and not is_compared
             cause = roots.cause_of(steps[plan.step], with_absence=has_failed)
         yield replace(row, plan=plan, cause=cause) if cause or plan is not row.plan else row
