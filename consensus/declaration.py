@@ -1,7 +1,9 @@
 """A protocol's self-description, so that no layer above ``consensus`` imports a protocol.
 
 A ``Declaration`` tells faults, checks and reports which messages a protocol has, who leads, and
-which faults it tolerates. A *sweep* is a search for failures that draws random faults to match.
+which faults it tolerates. A *sweep* searches for failures with random faults, and draws only faults
+that suit the declaration. A *milestone* is a protocol step that a replica announces for the trace,
+such as "prepared". A protocol is *opaque* if the checks can't read its messages, as with Raft.
 
 A replica factory has a ``Declaration`` as its attribute ``DECLARATION``. A protocol without one is
 assumed to use PBFT's messages.
@@ -64,7 +66,8 @@ Place = tuple[View, Sequence, Digest]
 
 
 Shown = tuple[Sequence, tuple[tuple[Sequence, View], ...]]
-"""The last stable or decided sequence, and (sequence, view) of everything prepared above it."""
+"""The contents of a view-change message: (the sender's last stable or decided sequence, the
+(sequence, view) of each slot that it has prepared above that)."""
 
 Opens = Callable[[tuple[bytes, int, NodeId], View, Iterable[Any], Callable[[Any], Any]], Message]
 """Builds a new-view message from ((chain, epoch, sender), view, view changes, sign function)."""
@@ -204,12 +207,13 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return committee.leader_by(self.leader, view, last)
 
     def turn_of(self, committee: Committee, view: View) -> NodeId:
-        """Whose turn ``view`` is, for a caller that knows no block. An opaque protocol's leader
-        follows only from its blocks, so its validators are assumed to rotate."""
+        """The leader of ``view``, for a caller that doesn't know the previous block's proposer. The
+        leader of an opaque protocol can't be computed, so its validators are assumed to rotate."""
         return committee.primary(view) if self.opaque else self.leader_of(committee, view)
 
     def as_followed(self, committee: Committee) -> Committee:
-        """``committee`` as replicas, clients and the judges of proofs must see it."""
+        """Return ``committee`` with the leader rule that replicas, clients and verifiers of proofs
+        use: ``leader`` if ``follows_leader`` is set, and else the built-in one."""
         return committee.led_by(self.leader) if self.follows_leader else committee
 
     def evidence_rules(
@@ -239,8 +243,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def is_hosted(self) -> bool:
-        """Whether the protocol is a ``Node`` or an external program. Such a protocol chooses its
-        own time-outs, and need not have leaders."""
+        """Whether the protocol is a user's ``chainsim.Node`` or an external program; a subclass
+        returns True. Such a protocol chooses its own time-outs, and need not have leaders."""
         return False
 
     @property
@@ -313,14 +317,14 @@ _RULES = re.compile(r" \(PBFT rules? [^()]*\)")
 def _translate(text: str, words: tuple[tuple[str, str], ...]) -> str:
     terms, text = dict(words), _RULES.sub("", text)
 
-    def own(match: re.Match[str]) -> str:
+    def translated(match: re.Match[str]) -> str:
         word = terms[match[1].lower()]
         if match[1].isupper():
             return word.upper() + match[2]
         return (word.capitalize() if match[1][0].isupper() else word) + match[2]
 
     known = "|".join(sorted(map(re.escape, terms), key=len, reverse=True))
-    return re.sub(rf"(?<![\w-])({known})(s?)(?![\w-])", own, text, flags=re.IGNORECASE)
+    return re.sub(rf"(?<![\w-])({known})(s?)(?![\w-])", translated, text, flags=re.IGNORECASE)
 
 
 SHARED_MILESTONES: Mapping[str, str] = {

@@ -1,8 +1,9 @@
 """The optional interface through which a node lets a simulator skip its idle time.
 
-A node is idle if, until something new arrives, it only repeats what it has already sent. It says so
-by returning an ``Idle`` from ``idle(now_us)``, which must change nothing. If all nodes are idle,
-the simulator may leave out whole periods, and then calls ``skip``. The node's clock does advance.
+A node is idle if, until something new arrives, it only repeats what it has already sent, such as
+heartbeats. It says so by returning an ``Idle`` from its method ``idle(now_us)``, which must change
+nothing. If all nodes are idle, the simulator watches one period of the repetitions, and may then
+jump over many such periods at once. It advances the nodes' clocks, and calls their method ``skip``.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from consensus.types import NodeId
 
 Key = TypeVar("Key")
 MAX_MISFIT: Final = 1 / 32
-"""How far a short period may be from a multiple of a timer's period, as a share of the former."""
+"""A shortened period must be a whole multiple of each timer's period, give or take this fraction of
+its own length."""
 
 
 class Idle(msgspec.Struct, frozen=True, kw_only=True):
@@ -36,10 +38,11 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     until_us: int | None = None
     """When the node stops being idle even if nothing arrives; None: never."""
     short_period_us: int | None = None
-    """A shorter period that also shows every repetition, if the node's present state has one."""
+    """A shorter period in which the node, in its present state, already sends everything that it
+    will ever repeat; None if there is none."""
     knows_periods: bool = True
-    """False if ``timers`` has only upper bounds. They then lose their phases in a skip, so only
-    long runs skip."""
+    """False if ``timers`` has only upper bounds for the periods. A skip then can't keep the timers'
+    phases and is inexact, so the simulator skips only in long runs."""
 
 
 class Skip(msgspec.Struct, frozen=True, kw_only=True):
@@ -65,7 +68,8 @@ def shorten(declared: Mapping[Key, Idle]) -> dict[Key, Idle]:
     unit_us = lcm(*(idle.short_period_us or idle.period_us for idle in idles))
     timers_us = {timer_us for idle in idles for timer_us in idle.timers.values()}
     for period_us in range(unit_us, lcm(*(idle.period_us for idle in idles)), unit_us):
-        # One period's traffic counts for all, so each timer must fit a whole number of times.
+        # The traffic of the watched period is extrapolated to all skipped ones, so each timer must
+        # fire (nearly) a whole number of times in it.
         if all(abs(remainder(period_us, us)) <= MAX_MISFIT * period_us for us in timers_us):
             return {node: replace(idle, period_us=period_us) for node, idle in declared.items()}
     return dict(declared)

@@ -47,11 +47,12 @@ def load(
 ) -> Scenario:
     """Loads and validates a scenario. Raises ``Refused``, listing all its errors.
 
-    ``command`` and ``overrides`` must come from the user, since they may start an external
-    protocol. ``to_run`` refuses an external protocol that the user hasn't named, and warns of a
-    long run. It also refuses a duration that no run can reach, unless the run ``is_watched`` by a
-    user who can end it. ``report`` receives a summary of each data file, and warnings. ``stored``
-    is for a run folder's file.
+    - ``command`` and ``overrides`` must come from the user, since they may start a process.
+    - ``to_run`` says that the scenario will be run. That refuses an external protocol which the
+      user hasn't named, and a duration too long for any run to finish, and warns of a long run.
+    - ``is_watched`` allows any duration, because the user watches the run and can end it.
+    - ``report`` receives a summary of each data file, and warnings.
+    - ``stored`` says that the file is the scenario saved in a run's folder.
     """
     command_setting = [] if command is None else [commands.setting(command)]
     to_end = to_run and not is_watched
@@ -120,8 +121,9 @@ def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = Fa
 def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
     """Adapts a scenario for full runs, which have a ledger and clients. Raises ``Refused``.
 
-    Only a scenario with a *schedule*, a fixed list of events for the protocol alone, needs that. It
-    keeps its network and loses the schedule, and ``say`` gets a note.
+    A scenario with a *schedule* lists events for the consensus protocol alone, and has no workload.
+    The result keeps its network, drops the schedule and gets a simple workload; ``say`` gets a note
+    on that. Any other scenario is returned unchanged.
     """
     if scenario.schedule is None:
         return scenario
@@ -129,7 +131,6 @@ def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
         f"this uses the network of {scenario.name} and leaves out the steps of its [schedule]; "
         f"the workload is that of {PLAIN_BASE}"
     )
-    # A schedule has no workload, and without requests a full run would test nothing.
     base = load(PLAIN_BASE)
     network = msgspec.structs.replace(
         scenario,

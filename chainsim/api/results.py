@@ -1,8 +1,8 @@
 """The results of ``chainsim.vary`` and ``chainsim.sweep``, which each make many runs.
 
 A *variation* runs each combination of some settings; a ``Point`` is one combination, and a
-``RunRow`` has the figures of one run. A *screened* row is a quick estimate, without an exit code. A
-*sweep* runs one scenario under random faults.
+``RunRow`` has the figures of one run. A *screened* row was only estimated, without a full run, and
+has no exit code. A *sweep* runs one scenario many times under random faults.
 """
 
 from __future__ import annotations
@@ -96,7 +96,8 @@ class VariationInterrupted(KeyboardInterrupt):
 
 
 def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
-    """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
+    """The median of each figure over ``runs``. The column ``rising`` names the figures that are
+    only lower bounds."""
     figures = {
         name: median_figure(name, runs) for name, metric in METRICS.items() if metric.is_listed
     }
@@ -108,6 +109,8 @@ def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
 
 
 def _with_unit(column: str) -> str:
+    """A column's name with the suffix of its unit: ``_us``, or ``_minor`` for minor units of
+    money."""
     unit = METRICS[column].unit if column in METRICS else ""
     return column + {"duration": "_us", "money": "_minor"}.get(unit, "")
 
@@ -128,15 +131,15 @@ class Sweep(Outcome):
             ("check", "kind", "category", "runs", "seed", "faults", "detail", "run_dir", "shrunk"),
             (
                 (
-                    *(
-                        group.check,
-                        group.kind,
-                        group.category,
-                        group.count,
-                        group.seed,
-                        ", ".join(group.faults),
-                    ),
-                    *(group.detail, group.run_dir or None, group.shrunk or None),
+                    group.check,
+                    group.kind,
+                    group.category,
+                    group.count,
+                    group.seed,
+                    ", ".join(group.faults),
+                    group.detail,
+                    group.run_dir or None,
+                    group.shrunk or None,
                 )
                 for group in report.groups
             ),
@@ -146,13 +149,12 @@ class Sweep(Outcome):
             ("figure", "attackers", "evidence", "view_changes", "description", "file"),
             (
                 (
-                    *(
-                        attack.effect.text,
-                        ", ".join(attack.attackers),
-                        attack.evidence,
-                        attack.effect.view_changes,
-                    ),
-                    *(" ".join(attack.description), attack.file),
+                    attack.effect.text,
+                    ", ".join(attack.attackers),
+                    attack.evidence,
+                    attack.effect.view_changes,
+                    " ".join(attack.description),
+                    attack.file,
                 )
                 for attack in (report.worst.attacks if report.worst else ())
             ),

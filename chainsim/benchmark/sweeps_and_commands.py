@@ -1,9 +1,8 @@
 """Benchmarks of sweeps, standalone ledger execution and command start-up.
 
 A *sweep* searches for failures: it runs a base scenario once for each seed, with faults that a
-*strategy* chooses. The ``explore`` rows sweep ``explore-base`` with all checks, including the
-optional ones (``ON_REQUEST``). A protocol in another process, such as etcd's raft, gets its events
-one at a time, since each answer may change what comes next.
+*strategy* chooses. ``explore-base`` and the like are built-in scenarios, and ``ON_REQUEST`` lists
+the optional checks. Each function returns the ``Work`` that was done, with the time that it took.
 """
 
 from __future__ import annotations
@@ -55,7 +54,8 @@ def exploring_etcd(seeds: int) -> Work:
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     before_ns = wall_clock.children_cpu_ns()
     work = _timed_sweep(Job(base=base, strategy="random", model=model), seeds, "seeds")
-    # A child's CPU time is known only once it has ended, so end them. It includes the warm-up.
+    # A child process's CPU time is known only once it has ended, so stop the adapters first. Their
+    # time includes the warm-up.
     commands.revoke()
     child_ns = wall_clock.children_cpu_ns() - before_ns
     detail = {**work.detail, "child_ms": child_ns // 10**6}
@@ -63,7 +63,8 @@ def exploring_etcd(seeds: int) -> Work:
 
 
 def twins(schedules: int) -> Work:
-    """Times a Twins sweep: four validators, one twin, four rounds of two partitions."""
+    """Times a sweep with the Twins method, in which two copies of a validator act as a Byzantine
+    one: four validators, one twin, and four rounds with two partitions each."""
     base = loader.load("explore-twins")
     job = Job(base=base, strategy="twins", model=model_of(base), further=tuple(ON_REQUEST))
     return _timed_sweep(job, schedules, "schedules")
@@ -117,11 +118,14 @@ def start_up(*arguments: str) -> Work:
 
 
 def browsing() -> Work:
-    """Times the first screen of ``show`` on ``national-day``. The details compare each kind of
-    screen with ``validate quick``; the targets are 400 %, and 800 % for a transaction's life."""
+    """Times the first screen of ``chainsim show`` on a run of ``national-day``.
+
+    The details give each kind of screen as a percentage of the time of ``chainsim validate quick``.
+    The target is 400 %, or 800 % for the history of one transaction ("life").
+    """
     screens = {"first": "", "block": "last", "party": "bank-01", "asset": "PKR"}
     screens |= {"slowest": "slowest", "list": "transactions"}
-    screens["life"] = "bank-01#2709"  # it waits through the outage near the end of the trace
+    screens["life"] = "bank-01#2709"  # a transaction that waits through a late outage
     with tempfile.TemporaryDirectory(prefix="chainsim-") as out:
         _command(("run", "national-day", "--out", out), "runs", 1)
         [folder] = Path(out).iterdir()

@@ -14,14 +14,14 @@ from scenarios.support.keys import Keys
 
 
 class BareChain:
-    """A ledger and the tip of its chain. Validators verify signatures before they order a request,
-    so the ledger needs none."""
+    """A ledger and the hash of its last block (``tip``). Requests need no signatures, because it is
+    the validators that verify those, not the ledger."""
 
     def __init__(self, ledger: Ledger, keys: Keys) -> None:
         self.ledger = ledger
         self.tip, self.time_us = ledger.genesis.hash, 0
         self.node: Final = ledger.genesis.committee.ids[0]
-        """The validator that the records name."""
+        """The validator to which the ``Executed`` records are attributed."""
         self._keys: Final = keys
 
     def request(

@@ -64,7 +64,7 @@ class Cluster(Environment[SimHost], Protocol):
     def committee(self) -> Committee | None: ...
     def traffic(self) -> tuple[int, dict[str, int]]: ...  # messages sent, and dropped by cause
     def answered(self, record: Record) -> None: ...  # notes a client's progress with a request
-    def accused(self, now_us: int, found: Misbehaviour) -> None: ...  # submits the evidence
+    def accused(self, now_us: int, misbehaviour: Misbehaviour) -> None: ...  # submits the evidence
     def submit(
         self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...]
     ) -> None: ...

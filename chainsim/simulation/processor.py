@@ -49,7 +49,8 @@ MAX_FIRINGS: Final = 50_000
 
 
 class LookAhead(Protocol):
-    """The part of ``Inbox`` that the CPU calls when it becomes free."""
+    """The part of ``Inbox`` that the CPU calls when it becomes free. An inbox is an optimisation
+    that handles a host's messages without a scheduler event for each."""
 
     def advance(self, now_us: int) -> None: ...
     def on_due(self, now_us: int, event_id: int, payload: Any, /) -> None: ...
@@ -92,7 +93,7 @@ class Processor(HostBase):
         self.recoveries: Recoveries = ()
         """When the faults that slow the CPU end, so that unfinished work speeds up."""
         self.slowed_by: tuple[Touched, ...] = ()
-        """Effect counters of the faults that slow the CPU."""
+        """For each fault that slows the CPU, the counter that records that it had an effect."""
         self.work_watched = False
         """Whether a listener subscribes to records of CPU work."""
         self.released: list[do.Effect] | None = None
@@ -283,7 +284,7 @@ class Processor(HostBase):
             self.outbox.apply(now_us, effects)
             return
         self.busy_until_us = now_us + cost_us
-        # The cost is one effect itself, so a list of one has nothing to release.
+        # If the only effect is the ``Compute`` itself, there is nothing to release later.
         if len(effects) > 1:
             self.released = effects
             self.begun_us = now_us
@@ -323,8 +324,8 @@ class Processor(HostBase):
         return finish_us(start_us + cost_us * self.factor_ppm // PPM, self.recoveries) - start_us
 
     def release_at(self, begun_us: int, effects: list[do.Effect], arrival: int) -> None:
-        """Carry out the effects of work that began at ``begun_us`` when the CPU is done with it.
-        ``arrival`` is the id of the arrival event, or 0."""
+        """For the inbox: release ``effects`` when the work that began at ``begun_us`` is done. If
+        ``arrival``, the id of a message's arrival event, is not 0, the wake-up reuses that id."""
         self.released = effects
         self.begun_us = begun_us
         if arrival:
@@ -387,7 +388,7 @@ class Processor(HostBase):
         elif action is LeaveView:
             self._leave_view(now_us)
         elif self.timers.runs(payload, event_id):  # it may have been cancelled while it waited
-            self.ingress.grant_turns()
+            self.ingress.grant_turns()  # lets one message of each client overtake consensus traffic
             self._fire(now_us, payload)
 
 

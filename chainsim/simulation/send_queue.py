@@ -23,7 +23,7 @@ BUFFER_NS: Final = 10_000_000
 MAX_DEFERRED: Final = 65_536
 """The maximum number of forwarded requests that may wait; further ones are dropped."""
 MIN_PRUNE: Final = 256
-"""The fewest remembered messages at which those that have been sent are forgotten."""
+"""The minimum size of ``_starts_ns`` at which the messages already sent are pruned from it."""
 COALESCED: Final = "coalesced"
 """The code in the trace for a message that is dropped because an identical one is still queued."""
 

@@ -11,19 +11,20 @@ While suspended, the repeating timers are out of the event queue. Before the nex
 kind, they move ahead by whole periods, which keeps their phases, and the rest (less than two
 periods) is simulated. The traffic and work of the sampled period count once for each skipped one.
 
-On unreliable links the result is an estimate. Only a period without losses serves as a sample,
-since a loss may be the reason why nothing changed. So the skipped time has no losses either.
-``loss_pause`` provides such a period while no client waits.
+If the network loses messages, the result is an estimate. Only a period without losses serves as a
+sample, since a loss may be the reason why nothing changed. To get such a period, ``loss_pause``
+suspends random loss while no client waits. Inexact skips are made only once a run has lasted long
+(``may_estimate``), so that short runs stay exact and keep the digest (hash) of their trace.
 
-No decision depends on future events, on where ``World.run`` returns, or on who watches. So a run
-that gets its faults or submissions on the way equals one that had them from the start.
+Skipping never depends on future events, on where ``World.run`` pauses, or on observers. So a run
+whose faults and submissions are added while it runs equals one that had them from the start.
 
 The period is normally 32 status intervals. Compared with ``skip_idle = false``:
 
 - Times of blocks and finality are equal if latencies are fixed. With jitter, later STATUS messages
   and retransmissions get other random draws.
 - Message counts, bytes, busy times, the effects of faults and ``costs`` are exact if all validators
-  have backed off. Otherwise they can be wrong by one repetition per period.
+  have reached their longest retry interval. Otherwise they can be off by one repetition per period.
 - One ``skipped`` record replaces the timers and messages in the trace, so the digest differs.
 """
 
@@ -55,7 +56,7 @@ LOOK_INTERVALS: Final = 4
 """The number of status intervals between two checks whether a busy world has become idle."""
 RETRY_SHARE_PPM: Final = 618_034
 """The part of a status interval after which the check for idleness is repeated if messages were in
-flight. It is irregular, so that checks can't stay in step with traffic."""
+flight. It is the golden ratio, so that checks can't stay in step with periodic traffic."""
 MILD_DRIFT_PPM: Final = 100_000
 """The largest error of clock rates at which a follower still tolerates one missing heartbeat."""
 
@@ -90,7 +91,8 @@ class Sample(NamedTuple):
         timers = self.declared[host].timers
         if not self.declared[host].knows_periods:  # equal moves keep the order of all expiries
             return dict.fromkeys(timers, length_us)
-        # Rounding up to whole periods keeps a timer's phase, but it can leave out one heartbeat.
+        # Rounding up to whole periods keeps a timer's phase, but can leave out one heartbeat. With
+        # much clock drift, followers would then time out, so the leader's timers aren't rounded.
         if getattr(host.node, "leader", "") == host.id and self.drift_ppm > MILD_DRIFT_PPM:
             return dict.fromkeys(timers, length_us)
         return {key: -(-length_us // period_us) * period_us for key, period_us in timers.items()}
@@ -118,7 +120,9 @@ class Skipper:
         self._loss_pause: Final = LossPause(world, faults)
         self._looks = 0
         self._activity: tuple[int, ...] = ()
+        """Counters of faults, disk writes and losses at the last look; idle time changes none."""
         self._first: Sample | None = None
+        """The sample at the start of the period that is being watched, if any."""
         self._suspension: Suspension | None = None
         self._periods = 0
         """The number of skipped periods whose traffic is already counted in the current skip."""
@@ -137,9 +141,12 @@ class Skipper:
         self._repetition.listen()
         self._world.network.transmission.is_loss_paused = self._loss_pause.is_active
         self._faults.before_change = self.retransmissions.release_all
-        if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
+        # A disk write spoils the sample. End it at once, rather than collect detailed records for
+        # it.
+        if recorder.messages or recorder.work:
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
-        # A gap between rarer blocks may be skipped, and only one of the two can hold the timers.
+        # ``empty_blocks`` is a separate shortcut that also takes over the timers, so only one can
+        # be in use. If empty blocks are rare, the gaps between them are skipped here instead.
         if settings.has_frequent_empty_blocks and settings.estimates_from_us is not None:
             self.empty_blocks.start(from_us)
         self._look_at(from_us + LOOK_INTERVALS * self._interval_us)
@@ -162,7 +169,7 @@ class Skipper:
         before = self._activity
         faults, writes = self._faults, sum(host.disk.appended for host in world.validators)
         changes = faults.changes + self.retransmissions.changes
-        # A paused node's full queue overflows in every period alike, so that is no random loss.
+        # Overflows don't count as activity: a paused node's full queue overflows in every period.
         self._activity = (
             changes,
             writes,
@@ -208,8 +215,8 @@ class Skipper:
         return _in_virtual_time(idle, _clock(host), now_us)
 
     def _has_stopped(self, now_us: int, host: SimHost) -> bool:
-        """Whether a node has halted for good, as it may after a fork. It then sends nothing, like
-        one that is down. Only long runs rely on this, so that short ones keep their digests."""
+        """Whether a node has halted for good, as it may after a fork, and so can be ignored like
+        one that is down. Always False in short runs."""
         is_halted = bool(getattr(host.node, "halted", "")) and not host.timers.ids
         return is_halted and self._world.settings.may_estimate(now_us)
 
@@ -222,7 +229,7 @@ class Skipper:
     def _repeats(self, first: Sample, last: Sample) -> bool:
         """Whether two samples of an idle simulation show the same state, one period apart. If
         latencies are fixed and no clock drifts, the timers must have kept periods and phases."""
-        if _essence(first) != _essence(last):
+        if _unchanging_part(first) != _unchanging_part(last):
             return False
         settings, length_us = self._world.settings, last.at_us - first.at_us
         if any(length_us % idle.period_us for idle in last.declared.values()):
@@ -243,6 +250,7 @@ class Skipper:
         heap, hosts = self._world.scheduler.heap, self._world.hosts
         kept: list[Entry] = []
         taken: list[Entry] = []
+        # An entry is (time, priority, event id, action, payload); a timer's payload is its key.
         for entry in heap:
             host = hosts[entry[2] >> INSTANCE_SHIFT]
             if entry[1] != TIMER or host.paused:
@@ -289,7 +297,7 @@ class Skipper:
         suspension, self._suspension = self._suspension, None
         if suspension is None:
             return
-        self._loss_pause.end()  # so the next event meets the effects of recent losses
+        self._loss_pause.end()  # From here on, messages are lost at random again.
         first, last, entries, _ = suspension
         sampled_us = last.at_us - first.at_us
         world, length_us = self._world, self._periods * sampled_us
@@ -325,7 +333,8 @@ class Skipper:
             return
         first, last, _, backlogs = self._suspension
         period_us = last.at_us - first.at_us
-        # Timers with other periods move further than the skipped time, so they need a spare period.
+        # A timer with another period is moved by more than the skipped time, because of rounding.
+        # So skip one period less, or it could overshoot the next event.
         spare = any(set(idle.timers.values()) - {period_us} for idle in last.declared.values())
         times = (now_us - last.at_us) // period_us - spare - self._periods
         if times <= 0:
@@ -337,7 +346,8 @@ class Skipper:
         self._repetition.repeat(first.totals, last.totals, since_us, times)
 
     def report_pause(self, now_us: int) -> None:
-        """Tell the checks of a skip in progress, in which a waiting client would look silent."""
+        """Tell the checks that a skip is in progress. Otherwise a waiting client would seem to have
+        stopped retransmitting."""
         if self._suspension is None:
             return
         last = self._suspension.last
@@ -351,8 +361,8 @@ def _clock(host: SimHost) -> Clock:
 
 
 def _in_virtual_time(idle: Idle, clock: Clock, now_us: int) -> Idle:
-    """Convert a declaration's timers and end from its node's clock. Its period stays, because
-    clocks of different rates have no short common one."""
+    """Convert a declaration's ``timers`` and ``until_us`` from the node's clock to virtual time.
+    ``period_us`` is not converted, or the nodes' periods would have no short common multiple."""
     if clock is RIGHT:
         return idle
     if idle.until_us is not None:
@@ -360,7 +370,7 @@ def _in_virtual_time(idle: Idle, clock: Clock, now_us: int) -> Idle:
     return replace(idle, timers={key: clock.delay(us) for key, us in idle.timers.items()})
 
 
-def _essence(sample: Sample) -> object:
+def _unchanging_part(sample: Sample) -> object:
     """The part of a sample that stays the same while idle: node states and non-repeating timers."""
     states = [(host, idle.state, tuple(idle.timers)) for host, idle in sample.declared.items()]
     other_timers = {

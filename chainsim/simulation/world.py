@@ -15,8 +15,8 @@ One seed gives one run, however often the caller pauses it to look. Without that
 not be replayed. So nothing here reads a real clock, and observing never changes the order of
 events.
 
-A *verb* is a scenario's action, such as ``admit``, which can bring a new node into a running world.
-An *outsider* is an attacker that is no node of the network.
+A *host* is the simulated machine of one node. A *verb* is a scenario's action, such as ``admit``,
+which can bring a new node into a running world. An *outsider* is an attacker that is not a node.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ Prosecutor = Callable[[int, Misbehaviour], tuple[int, NodeId, bytes] | None]
 operation), or None."""
 
 MIN_LOOK_AHEAD_NODES: Final = 16
-"""The number of validators from which CPUs process messages early (``inbox``) to save time."""
+"""The minimum number of validators for which ``enable_look_ahead`` has an effect."""
 STOP_CHECK_US: Final = 50_000
 """Virtual time between two checks whether the run may end."""
 
@@ -96,7 +96,7 @@ class World:
         )
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.first_committee: Committee | None = None
-        """The committee of the genesis, which tells the leader while no validator runs."""
+        """The committee of the genesis, used to name the leader while no validator runs."""
         self.plain = False
         """Whether to disable all fast paths. Tests use it to check that they change no result."""
         self.hosts: list[SimHost] = [cast("SimHost", None)]
@@ -106,12 +106,12 @@ class World:
         self.seats = 0
         """Size of the first committee."""
         self.latecomers: dict[str, NodeId] = {}
-        """The names that faults may use before their nodes ``join``, each with the node's id."""
+        """Name -> node id, for the nodes that faults may refer to before they ``join``."""
         self.admissions: dict[NodeId, int] = {}
-        """Node that a verb will start -> the time until which its party has only a client; 0 if the
-        client starts with the node."""
+        """Node that a verb will admit -> the time until which its party runs only a client; 0 if
+        the client starts together with the node."""
         self.entrants: set[NodeId] = set()
-        """The nodes that verbs bring, whether they have joined or started with the others."""
+        """The nodes that verbs admit, whether they join during the run or boot at its start."""
         self.joined: set[NodeId] = set()
         """The nodes that have joined during the run."""
         self.adversary: Adversary | None = None
@@ -136,7 +136,7 @@ class World:
         self._closed_us = 0
         self._stop_checks = 0
         self._stepping = False
-        """Whether the caller may add events after each step."""
+        """Whether ``step`` drives the run, so that the caller may add events between steps."""
         self._checking = False
         """Whether a check of the stop condition is scheduled."""
         self._started = False
@@ -232,10 +232,10 @@ class World:
         assert isinstance(record, Answer)
         self.dispatch.handle(record)
 
-    def accused(self, now_us: int, found: Misbehaviour) -> None:
+    def accused(self, now_us: int, misbehaviour: Misbehaviour) -> None:
         """Submit reported misbehaviour as EVIDENCE from each party that is set up to do so."""
         for prosecutor in self.prosecutors:
-            charge = prosecutor(now_us, found)
+            charge = prosecutor(now_us, misbehaviour)
             if charge is not None:
                 self.submit(*charge)
 
@@ -245,8 +245,8 @@ class World:
         """Speed up the run by letting CPUs process queued messages early, with the same result. No
         effect if detailed records are needed. Not for runs that are stepped or get more faults."""
         recorder = self.recorder
-        # Working ahead is exact only if nothing watches single messages or changes a node without
-        # notice, and only for the simple CPU that ``Inbox`` models.
+        # Processing early gives the same result only if nothing records single messages or changes
+        # a node unexpectedly, and only for the simple CPU that ``Inbox`` models.
         if (
             self._started
             or self.plain
@@ -451,6 +451,6 @@ class World:
         # The time is between one and two times the minimum. The draw is named after the host and
         # the write, so it doesn't depend on how many other draws came before it.
         time_us = min_us + self.draws.below(b"fsync/%d/%d" % (host.instance, mark), min_us + 1)
-        for touched in host.fsyncs_slowed_by:
+        for touched in host.fsyncs_slowed_by:  # tells each fault that slows this disk that it acted
             touched.add(SLOW_FSYNCS)
         return time_us * host.fsync_factor_ppm // PPM

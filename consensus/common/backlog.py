@@ -1,10 +1,13 @@
-"""Fetches the blocks that were decided while a state was transferred (rule 22).
+"""Fetches the blocks that were decided during a state transfer (rule 22 in ``pbft/README.md``).
 
 The chain keeps growing while a lagging replica fetches a state, so the replica still lags once it
-has installed it. Its *sources*, the peers that it fetched from, have retained the later blocks
-(``leases``). Each block is requested from one source, so a narrow link carries no copies. Near the
-*tip* (the newest block), f+1 members are asked to send the rest and the next new ones
-(``block_feed``). Another state is fetched only if this fails.
+has installed it. Its *sources*, the peers that it fetched from, have retained the later blocks. The
+replica requests each block from only one source, to save bandwidth. Once it is near the *tip* (the
+newest block), it asks f+1 members to send the remaining blocks and the next new ones. Only if this
+fails does it fetch another state.
+
+Blocks are requested with the same FETCH-STATE message as pieces of state; its *path* names the
+item.
 """
 
 from __future__ import annotations
@@ -49,19 +52,20 @@ class Backlog:
         heights = range(
             core.executed + 1, min(newest, core.executed + core.limits.batches_ahead) + 1
         )
-        # Forget overdue requests for blocks that are not needed any more.
+        # Forget the overdue requests (asked, but no longer open) for blocks that aren't needed.
         for path in self._sources.asked.keys() - self._sources.open.keys():
             height = int(path.removeprefix(BLOCK)) if path.startswith(BLOCK) else 0
             if height not in heights or core.catch_up.has(height):
                 self._sources.close(path)
-        # This runs after each block, and the sources take only the first few.
+        # A generator, because this runs after each block, and ``ask`` stops once all sources are
+        # busy.
         missing = (f"{BLOCK}{height}" for height in heights if not core.catch_up.has(height))
         self._sources.ask(core.executed, missing)
 
     def arrived(self, height: Sequence, source: NodeId) -> None:
         """Mark the request for block ``height`` as answered by ``source``."""
         self._sources.answered(f"{BLOCK}{height}", source)
-        self.core.transfer.due = True
+        self.core.transfer.due = True  # makes ``proceed`` run at the end of this event
 
     def goes_on(self, newest: Sequence) -> bool:
         """Whether to keep fetching blocks; called once per status interval. Fetching ends when
@@ -78,7 +82,7 @@ class Backlog:
         return is_gaining and self._sources.quiet < WAIT_INTERVALS
 
     def _ask_for_tip(self) -> None:
-        """Ask the next f+1 members in turn, of which one is honest, for all remaining blocks."""
+        """Ask f+1 members, so that one is honest, for all remaining blocks. Members take turns."""
         core, members = self.core, self._sources.able
         for _ in members[: core.configurations.newest.weak_quorum]:
             self._sources.send(members[self._tip_requests % len(members)], core.executed, TIP)

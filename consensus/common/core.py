@@ -82,10 +82,13 @@ class Core(StateFlags, ABC):
     route: Callable[[Message], None]
     """Dispatches a message that passed the initial checks to the handler for its type."""
     before_signing: Callable[[Message], Message]
+    """A hook with which a user's protocol can change a message before it is signed."""
     counts_vote: Authentic
+    """A hook that decides whether a peer's vote counts; by default, if it is ``authentic``."""
     accepts_certificate: Accepts
+    """A hook that can overrule the built-in verdict on a certificate's votes."""
     transcript: list[Event | Effect] | None = None
-    """If the simulator sets a list, the shipped ``handle`` appends its events and effects."""
+    """If the simulator sets a list here, the replica appends each event and its effects to it."""
 
     def __init__(
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]
@@ -130,7 +133,8 @@ class Core(StateFlags, ABC):
         self.stable: Sequence = 0
         self.executed: Sequence = 0
         self.boundary: Sequence | None = None
-        """The last slot of this epoch (B), once a committee change is ordered (rule 27)."""
+        """The last sequence number (*slot*) of this epoch, once a committee change is ordered
+        (rule 27). An *epoch* is a period with one committee."""
 
     # -- protocol hooks ----------------------------------------------------------------
 
@@ -163,7 +167,8 @@ class Core(StateFlags, ABC):
 
     @abstractmethod
     def fill_waiting(self) -> None:
-        """Start the deadline for filling the last slots of the epoch (rule 27)."""
+        """Start the deadline by which the leader must fill the epoch's remaining slots (rule
+        27)."""
 
     @abstractmethod
     def restart_deadlines(self) -> None:
@@ -281,8 +286,8 @@ class Core(StateFlags, ABC):
         return self.counts_vote(message) if isinstance(message, Vote) else self.authentic(message)
 
     def carries_signature(self, message: Message) -> bool:
-        """Whether a message of this chain and epoch carries its member's valid signature. The
-        caller counts the check as CPU work."""
+        """Whether a member's signature is valid. Unlike ``authentic``, this leaves it to the caller
+        to check the chain and epoch, and to count the CPU work."""
         key = self._keys[message.sender]
         return self._verify(key, message.signing_bytes, message.signature)  # type: ignore[attr-defined]
 
@@ -344,6 +349,7 @@ class Core(StateFlags, ABC):
     def milestone(
         self, event: str, view: View, sequence: Sequence = 0, digest: Digest = b"", cause: str = ""
     ) -> None:
+        """Announce a protocol step, such as "prepared", to traces, fault triggers and checks."""
         self.out.append(Milestone(event, view, sequence, digest, cause))
 
     def report(
@@ -353,11 +359,9 @@ class Core(StateFlags, ABC):
         second: Message,
         proofs: tuple[Message, ...] = (),
     ) -> None:
-        """Report the signer of both messages, once per kind and slot, if they prove misbehaviour
-        (rule 33).
+        """Report the signer of two messages that prove misbehaviour, once per kind and slot.
 
-        ``second`` needn't be verified yet: the proof is checked here as a third party would check
-        it.
+        ``second`` needn't be verified yet, because the whole proof is checked here (rule 33).
         """
         key = (kind, first.epoch, *first.slot())
         reported = self._reported.setdefault(first.sender, set())

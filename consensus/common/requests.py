@@ -3,6 +3,8 @@
 A backup that holds a request starts a deadline for it, and votes to replace the primary if the
 deadline passes. A client may have sent the request to that backup alone. So the backup forwards it,
 and a working primary is not blamed for a request that it never got.
+
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -32,7 +34,8 @@ class Requests:
         self._repeated: set[Digest] = set()
         """The unproposed requests that ``forward_waiting`` has already sent in this view."""
         self._next_spare_us = 0
-        """Under a backlog, when a request that isn't its client's oldest may next be forwarded."""
+        """During a backlog, only each client's oldest request is forwarded freely. This is the
+        earliest time at which any other may be."""
         self._due_us: int | None = None
         """When the timer that forwards waiting requests expires; None if it is not armed."""
 
@@ -106,13 +109,12 @@ class Requests:
             self.core.set_timer(FORWARD, wait_us)
 
     def forward_waiting(self) -> None:
-        """Forward unproposed requests to the primary: each client's oldest, then more up to a
-        batch.
+        """Forward the requests that are in no proposal: each client's oldest, and up to a batch
+        more.
 
-        Perhaps only this replica has them, and a primary must not be replaced for a request that it
-        never received. So this happens on entering a view and every half request time-out. A
-        primary that missed the first message still has the other half to propose them. Only the
-        oldest have a deadline, so the others are sent once per view: repeating a whole backlog
+        This runs on entering a view, and then every half request time-out, which leaves the primary
+        the other half to propose them. Only each client's oldest request has a deadline, so only
+        that one is repeated. The others are sent once per view, because repeating a whole backlog
         would load the links when they are busiest.
         """
         core = self.core

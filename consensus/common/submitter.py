@@ -1,11 +1,12 @@
 """Turns a validator's client requests into batches for Raft or an external protocol.
 
 An *external* protocol runs in another process, and orders whatever batches it is given. The leader
-submits at once; if the protocol names no leader, every node does. The protocol may lose a batch, so
-any node submits again when its oldest request has waited for a request time-out. Retries then
-become rarer, because a protocol that loses nothing has to order every copy; with ``undecided`` set,
-it gets the same batch again instead of a copy. A request that is ordered twice is executed once, as
-the ledger ignores the repetition.
+submits batches at once; if the protocol names no leader, every node does.
+
+The protocol may lose a batch, so any node submits again when its oldest request has waited for a
+request time-out. The protocol may also just be slow, and then each retry adds to its work. So the
+gaps between retries grow. It is harmless if a request is ordered twice, because the ledger executes
+it only once.
 """
 
 from __future__ import annotations
@@ -38,8 +39,8 @@ class Submitter:
         Byzantine one) make different batches."""
         self.max_retry_gap = MAX_RETRY_GAP
         self.undecided: dict[Digest, Batch] | None = None
-        """The one batch that each waiting request is in, by the request's digest; validators may
-        share it. None if every submission makes a new batch."""
+        """Request digest -> the submitted batch that contains the request, until it is executed.
+        A retry submits that same batch again. If this is None, each retry builds a new batch."""
         self._overdue = 0
         """The number of time-outs in a row after which a client's oldest request still waited."""
         self._leader: NodeId | None = None
@@ -50,7 +51,8 @@ class Submitter:
         self._is_pacing = False
         """Whether the last batch was submitted less than a block interval ago."""
         self._watched: dict[NodeId, int] = {}
-        """Each client's oldest request when the resubmit timer was set; empty if none runs."""
+        """Client -> the number of its oldest waiting request when the resubmit timer was set. If
+        that request still waits at expiry, it is overdue. Empty while the timer is not running."""
 
     def follow(self, leader: NodeId | None) -> None:
         """Record a new leader or term. The protocol may have lost any undecided batch."""
@@ -59,6 +61,7 @@ class Submitter:
         self._pool.release_selected()
 
     def add(self, request: Request) -> list[Effect]:
+        """Verify a client's request and add it to the pool, unless it is a duplicate or invalid."""
         if request in self._pool or request.chain != self._env.chain:
             return []
         if not request_is_bounded(request):
@@ -72,6 +75,7 @@ class Submitter:
         return [Compute(verifications=len(signers)), *self._watch()]
 
     def executed(self, batch: Batch) -> None:
+        """Forget the requests of an executed batch, and make room for further batches."""
         self._pool.remove(batch.requests)
         if self.undecided:
             for request in batch.requests:
@@ -115,6 +119,7 @@ class Submitter:
         """At the leader, submit the batches that the block interval and the window permit."""
         effects: list[Effect] = []
         parameters = self._parameters
+        # Within the block interval, only a full block is submitted; after it, one request suffices.
         while (
             self._leader == self._env.id
             and self._pool.fills_block(parameters.block_max_txs if self._is_pacing else 1)

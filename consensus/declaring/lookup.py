@@ -1,8 +1,11 @@
-"""Finds a protocol and its declaration by name, and imports the code that users name.
+"""Finds a consensus protocol and its declaration by name, and imports the code that users name.
 
-A name is a key of ``PROTOCOLS``, a user's ``package.module:Name``, or the command of an external
-protocol (``consensus.declaring.external``). Users import the public names of this module from
-``consensus.protocol``.
+A ``Declaration`` describes a protocol to the simulator and the checks: its message types, who leads
+each view, and so on. A *variant* is a user's protocol that is derived from PBFT or QBFT.
+
+A name is a key of ``PROTOCOLS``, a user's ``package.module:Name``, or the command that starts an
+*external* protocol, which runs in another process. Users import the public names of this module
+from ``consensus.protocol``.
 """
 
 from __future__ import annotations
@@ -32,7 +35,7 @@ class Shipped(msgspec.Struct, frozen=True):
     path: str
 
     def __call__(self, environment: Environment) -> ConsensusProtocol:
-        return _imported(self.path)(environment)
+        return _import_factory(self.path)(environment)
 
 
 PROTOCOLS: Final[dict[str, Shipped]] = {
@@ -52,16 +55,17 @@ DEFAULT: Final = "pbft"
 """The default protocol; its messages also apply to protocols without a declaration."""
 
 
-_WITHHOLDS: Final = ContextVar[Container[str] | None]("withholds", default=())
-"""The names that must not be imported; None stands for all."""
+_WITHHELD: Final = ContextVar[Container[str] | None]("withholds", default=())
+"""The ``module:Name`` strings that must not be imported at present; None forbids all of them."""
 _import_guard: Callable[..., Any] = operator.call
 
 
 def guard_imports(guard: Callable[..., Any]) -> None:
     """Route imports of users' modules through ``guard(function, name, kind)``.
 
-    The caller supplies the guard, because it needs signals and streams, which this package must not
-    use.
+    The guard must return ``function(name, kind)``. It can protect the process while the user's code
+    runs. That takes signals and streams, which this package must not use, so the caller supplies
+    it.
     """
     global _import_guard  # noqa: PLW0603
     _import_guard = guard
@@ -69,19 +73,21 @@ def guard_imports(guard: Callable[..., Any]) -> None:
 
 @contextmanager
 def without_users_code(only: Container[str] | None = None) -> Iterator[None]:
-    """Treat every user's ``module:Name`` as one that can't be imported, in a block or decorated
-    function. Readers of a stored run use this, because its folder may name any module.
-    ``only`` limits it to some names."""
-    token = _WITHHOLDS.set(only)
+    """Forbid importing users' code, within a ``with`` block or a decorated function.
+
+    Readers of a stored run use this, because the run's files could name any module, and importing
+    it would execute it. With ``only``, just those ``module:Name`` strings are forbidden.
+    """
+    token = _WITHHELD.set(only)
     try:
         yield
     finally:
-        _WITHHOLDS.reset(token)
+        _WITHHELD.reset(token)
 
 
 def is_withheld(name: str) -> bool:
     """Whether ``without_users_code`` keeps ``name`` from being imported."""
-    names = _WITHHOLDS.get()
+    names = _WITHHELD.get()
     return (names is None or name in names) and ":" in name and command_of(name) is None
 
 
@@ -92,22 +98,26 @@ def declaration_of(name: str) -> Declaration:
     """
     if (stored := declaration_in(name)) is not None:
         return stored
-    maker: Any = find_protocol(name)
-    declared: Declaration = getattr(maker, "DECLARATION", None) or _undeclared()
-    if declared.specified and "DECLARATION" not in getattr(maker, "__dict__", ()):
-        # A subclass may change the rules, so the specification no longer applies.
+    factory: Any = find_protocol(name)
+    declared: Declaration = getattr(factory, "DECLARATION", None) or _undeclared()
+    if declared.specified and "DECLARATION" not in getattr(factory, "__dict__", ()):
+        # ``specified`` means that each step is checked against PBFT's specification. A subclass
+        # that merely inherits the flag may have changed the rules.
         declared = msgspec.structs.replace(declared, specified=False)
     if declared.family and name not in PROTOCOLS:
+        # ``family`` names the built-in protocol whose messages this one uses. Clear it if the types
+        # of proposals or votes differ.
         base = declaration_of(declared.family)
         if (declared.proposal, declared.votes) != (base.proposal, base.votes):
             declared = msgspec.structs.replace(declared, family="")
     if has_own_leader_rule(declared) and not declared.follows_leader:
-        # Only such variants need this module, so it stays out of the start-up.
+        # The variant declares its own leader rule, but its replicas may not implement it, so find
+        # out which rule they follow. Few runs need this module, so it is imported late.
         from consensus.declaring.own_leaders import rule_in_force
 
-        rule = rule_in_force(maker, declared.leader, _shipped_rule(declared), declared.tuning)
+        rule = rule_in_force(factory, declared.leader, _shipped_rule(declared), declared.tuning)
         declared = msgspec.structs.replace(declared, leader=rule)
-    log_record = getattr(maker, "LOG_RECORD", declared.log_record)
+    log_record = getattr(factory, "LOG_RECORD", declared.log_record)
     if log_record is declared.log_record:
         return declared
     return msgspec.structs.replace(declared, log_record=log_record)
@@ -120,22 +130,24 @@ def has_own_leader_rule(declared: Declaration) -> bool:
 
 
 def follows_own_order(declared: Declaration) -> bool:
-    """Whether a variant has its own order of leaders, and has set ``follows_leader``.
+    """Whether a variant declares its own order of leaders, and makes its replicas use that order
+    by setting ``follows_leader``.
 
-    Such an order may repeat or skip validators, so predictions that assume a rotation don't hold.
+    Such an order may repeat or skip validators, so callers can't assume a rotation.
     """
     return declared.follows_leader and has_own_leader_rule(declared)
 
 
 def _shipped_rule(declared: Declaration) -> LeaderRule:
+    """The leader rule of the built-in protocol from which a variant is derived."""
     family = "qbft" if declared.qbft_rules or declared.family == "qbft" else "pbft"
     return cast(Declaration, built_in_declaration(family)).leader
 
 
 def built_in_declaration(name: str) -> Declaration | None:
-    """Return the ``Declaration`` of a built-in protocol, or None. For readers that run nothing."""
+    """Return the ``Declaration`` of a built-in protocol, or None. Never imports a user's code."""
     if name in _DECLARATIONS:
-        return cast(Declaration, _resolved(_DECLARATIONS[name], "declaration"))
+        return cast(Declaration, _import_object(_DECLARATIONS[name], "declaration"))
     return declaration_of(name) if name in PROTOCOLS else None
 
 
@@ -177,7 +189,7 @@ def find_protocol(name: str) -> Callable[[Environment], ConsensusProtocol]:
     Raises ``ConfigurationError`` if there is none.
     """
     if name in PROTOCOLS:
-        return _imported(PROTOCOLS[name].path)
+        return _import_factory(PROTOCOLS[name].path)
     if command_of(name) is not None:
         raise ConfigurationError("an external protocol runs only in a simulation, with --exec")
     if ":" not in name:
@@ -193,20 +205,21 @@ def import_named(name: str, kind: str) -> Any:
     if is_withheld(name):
         raise ConfigurationError(f"the {kind} {name} is not imported while a stored run is read")
     if name.partition(":")[0] in sys.modules:
-        return _resolved(name, kind)
-    return _import_guard(_resolved, name, kind)
+        return _import_object(name, kind)
+    return _import_guard(_import_object, name, kind)
 
 
 def as_part_of_import(name: str, trial: Callable[[], str]) -> str:
-    """Call ``trial``, which runs code of the protocol ``name``, under the guard of its import."""
+    """Call ``trial``, which tries out the user's protocol ``name``, and return its result. It runs
+    under the same guard as an import (see ``guard_imports``)."""
     return cast(str, _import_guard(lambda *_: trial(), name, "protocol"))
 
 
-def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
-    return _as_factory(name, _resolved(name, "protocol"))
+def _import_factory(name: str) -> Callable[[Environment], ConsensusProtocol]:
+    return _as_factory(name, _import_object(name, "protocol"))
 
 
-def _resolved(name: str, kind: str) -> Any:
+def _import_object(name: str, kind: str) -> Any:
     """Import ``module:Name`` and return that object; errors call it a ``kind``."""
     module, _, path = name.partition(":")
     try:
@@ -220,8 +233,8 @@ def _resolved(name: str, kind: str) -> Any:
 
 
 def _clash_hint(error: Exception) -> str:
-    """Advice for an error that a module of chainsim lacks a name: a user's own ``nodes.py``, for
-    example, is never imported. Empty for any other error."""
+    """Advice if the error suggests that a user's module has the name of one of chainsim's packages.
+    A user's own ``nodes.py``, for example, is hidden by ours. Empty for any other error."""
     if isinstance(error, AttributeError) and isinstance(error.obj, ModuleType):
         module = error.obj.__name__
     elif type(error) is ImportError:  # ``chainsim._packages`` explains a missing module
@@ -234,8 +247,8 @@ def _clash_hint(error: Exception) -> str:
     return f". chainsim has its own package {package!r}; if you mean your own code, rename it"
 
 
-def _as_factory(name: str, found: Any) -> Callable[[Environment], ConsensusProtocol]:
-    if not callable(found):
+def _as_factory(name: str, imported: Any) -> Callable[[Environment], ConsensusProtocol]:
+    if not callable(imported):
         raise ConfigurationError(f'"{name}" is not a protocol: it is not callable')
-    factory: Callable[[Environment], ConsensusProtocol] = found
+    factory: Callable[[Environment], ConsensusProtocol] = imported
     return factory

@@ -3,7 +3,11 @@
 ``violations`` describes each way in which the replica's state is inconsistent, such as a quorum of
 votes that it has not acted on. ``promises`` lists what the replica has committed itself to, and so
 must still know after a crash. Both read the components' private tables and change nothing. The
-checks that all protocols share are in ``consensus.common.self_checks.invariants``.
+checks that all protocols share are in ``consensus.common.self_checks.invariants`` (``common``).
+
+A *slot* is the state of one sequence number. ``current_view.began`` has the NEW-VIEW with which the
+replica last entered a view, and ``current_view.left`` its pending VIEW-CHANGE. ``entrance.entries``
+has the NEW-VIEWs that it is still checking, by sender. Rule numbers are those of ``README.md``.
 """
 
 from __future__ import annotations
@@ -28,13 +32,14 @@ from consensus.records import AcceptedRecord
 from consensus.replica_state.promises import Promises
 
 _SLOTS_TRIED: Final = 4
-"""In how many slots ``_evidence`` tries to use the replica's own COMMITs against it."""
+"""The number of slots whose COMMITs ``_evidence`` examines."""
 
 
 def promises(core: Core) -> Promises:
     """The view, votes and prepared certificates that a boot must restore."""
     votes = core.guard.signed_at((core.committee.epoch, core.view))
-    entered = core.slot_view == core.view  # its NEW-VIEW is logged, even if a batch is missing
+    # The view counts as entered once its NEW-VIEW is logged, even if a batch is still missing.
+    entered = core.slot_view == core.view
     locks = {}
     for sequence, slot in core.slots.items():
         if entered and slot.pre_prepare is not None:
@@ -49,13 +54,14 @@ def promises(core: Core) -> Promises:
             votes["NEW-VIEW to resend", 0] = began.new_view.digest_bytes
     elif left is not None and core.id not in core.entrance.entries:
         votes["VIEW-CHANGE to resend", 0] = left.view_change.digest_bytes
-    turn = 0, core.view, entered
+    turn = 0, core.view, entered  # The 0 is a height, which only QBFT's rounds need.
     return common.promises(core, turn=turn, votes=votes, locks=locks, settled=core.stable)
 
 
 def violations(core: Core, timers: Timers) -> Iterator[str]:
     """Describe each invariant that the replica breaks."""
     yield from common.violations(core, timers)
+    # Timer -> whether the replica believes that it is running.
     awaited = {
         HELD: bool(core.normal._held),
         BATCH: core.proposer._batch_armed,
@@ -123,7 +129,7 @@ def _new_views(core: Core) -> Iterator[str]:
                 yield f"entered view {core.view} without its slot {proposal.sequence} (rule 15)"
 
 
-def _named(core: Core, new_view: NewView) -> list[ViewChange]:
+def _named_changes(core: Core, new_view: NewView) -> list[ViewChange]:
     """The valid VIEW-CHANGEs at hand that ``new_view`` names."""
     received = core.views.received.values()
     return [vc for vc in received if (vc.sender, vc.digest_bytes) in new_view.view_changes]
@@ -131,8 +137,9 @@ def _named(core: Core, new_view: NewView) -> list[ViewChange]:
 
 def _is_complete(core: Core, entry: PendingNewView) -> bool:
     """Whether the VIEW-CHANGEs, the checkpoint and the batches of a NEW-VIEW are all at hand."""
-    # An own VIEW-CHANGE that was signed only after a primary named it is fetched like any other.
-    voters = {vc.sender: vc for vc in _named(core, entry.new_view) if vc.sender != core.id}
+    # The replica doesn't look up its own VIEW-CHANGE if it signed it only after the NEW-VIEW came.
+    # It fetches it like any other, so count it only if ``entry`` has it.
+    voters = {vc.sender: vc for vc in _named_changes(core, entry.new_view) if vc.sender != core.id}
     voters.update(entry.view_changes)
     if len(voters) < core.committee.quorum:
         return False
@@ -144,27 +151,31 @@ def _is_complete(core: Core, entry: PendingNewView) -> bool:
 
 
 def _has_batch(core: Core, entry: PendingNewView, proposal: PrePrepare) -> bool:
-    """Whether a re-proposal needs no batch, or the replica must have noticed that it has it."""
+    """Whether a proposal in a NEW-VIEW needs no batch, or the replica should have found the
+    batch."""
     if proposal.sequence <= core.stable or proposal.digest in (NULL_DIGEST, *entry.batches):
         return True
     slot = core.slots.get(proposal.sequence)
     if slot is None or slot.known_batch(proposal.digest) is None or core.execution.running:
         return False
-    # A batch that a late proposal of an earlier view brings is noticed only at the status timer.
+    # If the batch came after the NEW-VIEW, in a late proposal of an earlier view, the replica finds
+    # it only at the next status timer. Until then it is right to wait.
     return entry.received_us is None or slot.accepted_us < entry.received_us
 
 
 def _is_acceptable(core: Core, new_view: NewView) -> bool:
     """Whether the VIEW-CHANGEs at hand prove ``new_view`` valid, and its view is still to come."""
     view, committee = new_view.view, core.committee
+    # ``uncovered`` is data that the signature doesn't cover; a replica ignores such a message.
     if (view, False) < (core.view, core.active) or new_view.uncovered:
         return False
     if new_view.sender != committee.primary(view) or new_view.sender == core.id:
         return False
-    voters = [change for change in _named(core, new_view) if change.view == view]
+    voters = [change for change in _named_changes(core, new_view) if change.view == view]
     if len(voters) < committee.quorum or new_view.epoch != core.configurations.newest.epoch:
         return False
-    authentic = partial(signed_by_member, core.chain, committee, core._verify)  # counts nothing
+    # Unlike ``core.authentic``, this doesn't add to the replica's CPU work.
+    authentic = partial(signed_by_member, core.chain, committee, core._verify)
     return (
         select(voters).proposals == tuple((p.sequence, p.digest) for p in new_view.pre_prepares)
         and authentic(new_view)
@@ -192,7 +203,7 @@ def _prepared_batches(core: Core) -> Iterator[str]:
 
 
 def _evidence(core: Core) -> Iterator[str]:
-    """Check that this honest replica's own messages can't be used to convict it."""
+    """Check that no pair of this honest replica's messages passes as proof of misbehaviour."""
     began, left = core.current_view.began, core.current_view.left
     changes = (*(began.view_changes if began else ()), *([left.view_change] if left else ()))
     for change in (change for change in changes if change.sender == core.id):
@@ -244,7 +255,8 @@ def _active_view(core: Core, timers: Timers) -> Iterator[str]:
         yield "is the primary with work and a free slot, and doesn't propose (rule 7)"
     began = core.current_view.began
     if began is not None and core.stable == max(change.stable for change in began.view_changes):
-        # No proposal of this view has been discarded yet.
+        # No checkpoint has discarded proposals of this view yet, so each request that is marked as
+        # proposed must be in one of the slots.
         yield from common.stranded(core, (slot.pre_prepare for slot in slots))
     sent: list[Message | None] = []
     for slot in running:

@@ -1,4 +1,8 @@
-"""The leader: pipelined replication, the commit rule and the quorum check (rules 9 to 16)."""
+"""The Raft leader: pipelined replication, the commit rule and the quorum check.
+
+Rule numbers are those of ``README.md`` in this folder. *Claims* are assertions that a replica emits
+for the simulator to check; they don't affect the protocol.
+"""
 
 from __future__ import annotations
 

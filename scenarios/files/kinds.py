@@ -88,6 +88,7 @@ _STEP_COLUMNS: Final = (
 
 
 def _steps(sheets: list[Sheet], options: Reading) -> Content:
+    """Read a script of steps. Columns beyond ``_STEP_COLUMNS`` are fields of the transactions."""
     columns: tuple[Column, ...] = _STEP_COLUMNS
     if options.metals:
         columns = tuple(
@@ -100,6 +101,7 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
     parsed = table.read(header, columns, options)
     unused: dict[str, None] = {}
     steps, kept = converted(parsed, lambda record: _step(parsed, record, options, unused), options)
+    # Columns that name no field of their transaction count as unread, so the user hears of them.
     parsed.unread.update(
         {n: parsed.headers[k] for n, (k, _) in header.places.items() if k in unused}
     )
@@ -117,7 +119,8 @@ _ID: Final = re.compile(r"\d+(/\D|$)")
 def _step(
     parsed: Table, record: Record, options: Reading, unused: dict[str, None]
 ) -> dict[str, Any]:
-    """Convert a record to a step; add the keys of cells that name no field to ``unused``."""
+    """Convert a row to a step. The keys of cells that match no field of its transaction are added
+    to ``unused``, which serves as an ordered set."""
     cells = record.cells
     at = record.required("at")
     step: dict[str, Any] = {"at": at.value}

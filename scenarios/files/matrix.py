@@ -2,7 +2,8 @@
 
 The file is either a *square* table, with a row and a column for each city, or a list of rows with
 from, to and milliseconds. The header of a square table may lack the corner cell above the rows'
-names. ``OptionNeeded`` refuses a doubtful file, and tells the user which option to add.
+names. If the file is ambiguous, ``OptionNeeded`` is raised. It tells the user which option to add
+to the scenario; its text ends in a lead-in, such as "if so", that the suggested option completes.
 
 Published tables mark a pair that was not measured with a blank, a dash, "n/a", 0 or -1. Such a pair
 is left out; validation reports it only if the scenario has nodes in both cities.
@@ -52,7 +53,7 @@ MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""
 
 SIZE: Final = 4
-"""A list of measurements may have this many times the rows and cells of other files."""
+"""A list of measurements may be this many times larger than the usual limit for data files."""
 
 MEASURED: Final = {
     "one way": "one-way", "oneway": "one-way", "round trip": "round-trip",
@@ -61,7 +62,7 @@ MEASURED: Final = {
 """Header phrases that mark latencies as one-way or round-trip."""
 
 OPTIONS: Final = (*OF_TABLES, "decimal", "units", "measured", "repeated", "row_order")
-_OF_ROWS: Final = ("columns", "defaults")
+_LIST_OPTIONS: Final = ("columns", "defaults")
 _ENDS: Final = ("from", "to")
 _TO_MS: Final = {
     "us": Decimal("0.001"),
@@ -69,21 +70,27 @@ _TO_MS: Final = {
     "ms": Decimal(1),
     "s": Decimal(1000),
 }
-_LONG: Final = {"milliseconds": "ms", "millis": "ms", "msec": "ms", "seconds": "s", "sec": "s",
-                "microseconds": "us", "μs": "us"}  # fmt: skip
-_UNITS: Final = (*_TO_MS, *_LONG, "in")
-_REMARKED: Final = re.compile(
-    rf"(?:^|\b[Ii]n |, |[(\[_])({'|'.join(_TO_MS)}|(?i:{'|'.join(_LONG)}))(?=$|[)\],.]| \()"
+_ALIASES: Final = {"milliseconds": "ms", "millis": "ms", "msec": "ms", "seconds": "s", "sec": "s",
+                   "microseconds": "us", "μs": "us"}  # fmt: skip
+_UNITS: Final = (*_TO_MS, *_ALIASES, "in")
+_UNIT_IN_NOTE: Final = re.compile(
+    rf"(?:^|\b[Ii]n |, |[(\[_])({'|'.join(_TO_MS)}|(?i:{'|'.join(_ALIASES)}))(?=$|[)\],.]| \()"
 )
+"""Finds a unit in a title or note, as in "Latency (ms)" or "Times in seconds"."""
 _UNMEASURED: Final = re.compile(r"(?i)[-\u2013\u2014?x]*|#?n/?a|nan|null|none|inf|-1([.,]0*)?")
-_TIMES: Final = ("latency", "delay", "time", "value", "mean", "average", "avg", "median")
+_LATENCY_WORDS: Final = ("latency", "delay", "time", "value", "mean", "average", "avg", "median")
 
 _COLUMNS: Final = (
     Column("from", ("from", "source", "origin", "a", "from city", "city a", "source city")),
     Column("to", ("to", "target", "destination", "b", "to city", "city b", "target city")),
     Column(
         "latency",
-        ("ms", *_TIMES, *MEASURED, *(f"{how} {name}" for how in MEASURED for name in _TIMES)),
+        (
+            "ms",
+            *_LATENCY_WORDS,
+            *MEASURED,
+            *(f"{how} {name}" for how in MEASURED for name in _LATENCY_WORDS),
+        ),
         numeric=True,
         units=_UNITS,
     ),
@@ -94,15 +101,16 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     """Read a latency table as a ``network.latency`` value. Raises ``FileError``."""
     skipped = SkippedLines(options)
     sheets = [
-        _unwrapped(
+        _with_city_labels(
             replace(sheet, rows=tuple(r for r in sheet.rows if r.line not in skipped)), options
         )
         for sheet in sheets
     ]
     sheets = [_with_corner(sheet) for sheet in _split_at_spaces(sheets[0]) or sheets]
-    short = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
-    _refuse_bare(short)
-    squares = [matrix for sheet in short if (matrix := _square(sheet) or _unnamed(sheet))]
+    small = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
+    _refuse_unnamed_cities(small)
+    squares = [matrix for sheet in small if (matrix := _square(sheet) or _unlabelled_square(sheet))]
+    # Prefer a matrix whose rows are labelled.
     square = min(squares, key=lambda matrix: matrix.doubt is not None, default=None)
     if square is not None and len(squares) > 1:
         cause = f"{len(squares)} sheets have a matrix, and the option sheet selects none"
@@ -118,31 +126,34 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     if not measured:
         text = 'say how its times were measured: "one-way" or, like a ping, "round-trip"; if so'
         raise OptionNeeded(text, measured="round-trip")
-    pairs = _named_alike(pairs)
-    # Scenarios of schema 1 take a 0 literally, in a list or in a square that has nothing else.
-    is_zero_meant = not options.is_strict and (
+    pairs = _unify_names(pairs)
+    # A latency of 0 normally means "not measured". Scenarios in the oldest format (schema 1, which
+    # is not strict) take it literally, if the file is a list, or a square table of only zeros.
+    is_zero_literal = not options.is_strict and (
         square is None or not any(pair["ms"] for pair in pairs)
     )
-    zeros = [pair for pair in pairs if pair["ms"] == 0 and is_zero_meant]
-    pairs = _measured(_once(pairs, options), zeros, options)
+    zeros = [pair for pair in pairs if pair["ms"] == 0 and is_zero_literal]
+    pairs = _drop_unmeasured(_merge_repeats(pairs, options), zeros, options)
     _warn_of_diagonal(pairs, options)
     return {"kind": "matrix", "measured": measured, "pairs": pairs}
 
 
-def _unwrapped(sheet: Sheet, options: Reading) -> Sheet:
-    """Replace labels of several lines by the names of the scenario's cities.
+def _with_city_labels(sheet: Sheet, options: Reading) -> Sheet:
+    """Replace multi-line labels, such as "Paris" above "eu-west-3", by the scenario's city names.
 
-    A label stands for a city if it, or one of its lines, is that name, and no other label's is.
+    A label matches a city if the whole label or one of its lines is the city's name. A city that
+    matches several labels replaces none of them.
     """
     labels = {
         cell for row in sheet.rows for cell in row.cells if isinstance(cell, str) and "\n" in cell
     }
     names: dict[Cell, str] = {}
     for city in sorted(options.directory.cities):
-        like = [
+        matches = [
             label for label in labels if words(city) in map(words, (label, *label.splitlines()))
         ]
-        names |= {like[0]: city} if len(like) == 1 else {}
+        if len(matches) == 1:
+            names[matches[0]] = city
     rows = (
         replace(row, cells=tuple(names.get(cell, cell) for cell in row.cells)) for row in sheet.rows
     )
@@ -150,7 +161,8 @@ def _unwrapped(sheet: Sheet, options: Reading) -> Sheet:
 
 
 def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
-    """The sheet split at spaces, if it has one column and that gives rows of the same width."""
+    """Split a one-column sheet at spaces. Returns [the new sheet] if all rows get the same number
+    of cells, else []. Comments ("#") stay whole, as does a header given as an option (line 0)."""
     rows = [row for row in sheet.rows if not row.line or not row.text.startswith("#")]
     if any(len(row.cells) > 1 for row in rows if row.line):
         return []
@@ -175,7 +187,8 @@ def _with_corner(sheet: Sheet) -> Sheet:
 
 
 def _lacks_corner(header: SheetRow, below: Iterable[SheetRow]) -> bool:
-    """Whether a row has only cities, of which the first stands above the names of the rows."""
+    """Whether ``header`` lacks its corner cell: its first cell is already one of the cities that
+    label the rows ``below``."""
     names = _names(header, -1)
     if 0 not in names or len(names) < sum(cell != "" for cell in header.cells):
         return False
@@ -185,7 +198,7 @@ def _lacks_corner(header: SheetRow, below: Iterable[SheetRow]) -> bool:
 
 
 def _may_be_row_of_square(row: SheetRow) -> bool:
-    """Whether no second city follows the first cell, as it would in a list of pairs."""
+    """Whether the row's second cell is not a name. In a list of pairs, it would be a city."""
     if len(row.cells) < 2:
         return bool(row.cells)
     return not _has_names([str(row.cells[1])])
@@ -208,7 +221,7 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
         options.summary.caution(f"{text}within the city, so correct or empty a wrong cell")
 
 
-def _refuse_bare(sheets: list[Sheet]) -> None:
+def _refuse_unnamed_cities(sheets: list[Sheet]) -> None:
     """Raises ``OptionNeeded`` for a latency matrix that has only numbers and no city names."""
     for sheet in sheets:
         cells = [cell for cell in sheet.rows[0].cells if cell != ""] if bare_sheet([sheet]) else []
@@ -221,8 +234,9 @@ def _refuse_bare(sheets: list[Sheet]) -> None:
             raise OptionNeeded(text, header=[f"city-{n + 1}" for n in range(len(cells))])
 
 
-def _once(pairs: list[Raw], options: Reading) -> list[Raw]:
-    """Merge repeated latencies of a city pair; raises ``OptionNeeded`` without ``repeated``."""
+def _merge_repeats(pairs: list[Raw], options: Reading) -> list[Raw]:
+    """Merge repeated latencies of a city pair into their median. Raises ``OptionNeeded`` unless the
+    option ``repeated`` allows that."""
     times: dict[tuple[str, str], list[Decimal]] = {}
     for pair in pairs:
         times.setdefault((pair["from"], pair["to"]), []).extend(filter(None, [pair["ms"]]))
@@ -251,11 +265,12 @@ class _Square(msgspec.Struct, frozen=True):
     """A table with a column for each city, and a row for each."""
 
     sheet: Sheet
-    index: int
-    side: int
+    header_index: int
+    label_column: int
     """The index of the column that labels each row with its city."""
     doubt: str | None = None
-    """The doubt about the order of rows without names: "" if none, None if rows have names."""
+    """None if the file labels its rows. Otherwise the rows are assumed to be in column order, and
+    this is the evidence against that assumption, or "" if there is none."""
 
 
 def _square(sheet: Sheet) -> _Square | None:
@@ -270,14 +285,18 @@ def _square(sheet: Sheet) -> _Square | None:
             above = {words(name) for name in _names(row, side).values()}
             labels = {cell for cell in cells[index + 1 :] if cell is not None}
             common = len(above & labels)
+            # At least two names, and more than half of them, must label both a column and a row.
             if common > 1 and common * 2 > min(len(above), len(labels)):
                 return _Square(sheet, index, side)
     return None
 
 
-def _unnamed(sheet: Sheet) -> _Square | None:
-    """Find a matrix without row labels and label its rows in column order, which only a diagonal
-    of zeros confirms. Columns with the same name are numbered."""
+def _unlabelled_square(sheet: Sheet) -> _Square | None:
+    """Find a matrix without row labels, and add a last column that labels its rows in column order.
+
+    A diagonal value other than 0 suggests that this order is wrong, and is reported in ``doubt``.
+    Columns with the same name are numbered, as in "Paris (1)" and "Paris (2)".
+    """
     for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
         names = _names(row, -1)
         if len(names) < 2 or len(names) < sum(cell != "" for cell in row.cells):
@@ -285,18 +304,19 @@ def _unnamed(sheet: Sheet) -> _Square | None:
         below = [r for r in sheet.rows[index + 1 :] if _all_numbers(r, names)]
         corner = next(iter(names))
         if len(below) == len(names) - 1 and not any(any(r.cells[: corner + 1]) for r in below):
-            del names[corner]  # a title, above names that are missing
+            del names[corner]  # It is not a city, but the title of an empty label column.
         if len(below) != len(names):
             continue
         side = max(len(r.cells) for r in (row, *below))
         named = list(sheet.rows[: index + 1])
-        every, doubt = list(names.values()), ""
+        cities, doubt = list(names.values()), ""
         for rank, (number, name) in enumerate(names.items(), 1):
-            names[number] += f" ({every[:rank].count(name)})" if every.count(name) > 1 else ""
+            names[number] += f" ({cities[:rank].count(name)})" if cities.count(name) > 1 else ""
         named[-1] = SheetRow(row.line, tuple(names.get(n, "") for n in range(side + 1)))
         for (number, name), data_row in zip(names.items(), below, strict=True):
             diagonal = str(data_row.cells[number]) if number < len(data_row.cells) else ""
-            if diagonal.strip("0.,-") and row.line:  # the option header states the order
+            # A header on line 0 comes from the option ``header``, so the user has stated the order.
+            if diagonal.strip("0.,-") and row.line:
                 doubt = (
                     doubt or f"the rows have no names, and {name} would be {diagonal} from itself"
                 )
@@ -319,7 +339,7 @@ def _all_numbers(row: SheetRow, names: dict[int, str]) -> bool:
 
 
 def _names(row: SheetRow, side: int) -> dict[int, str]:
-    """The city names in a header row by column index, skipping column ``side``."""
+    """The city names in a header row by column index, skipping column ``side`` (-1 for none)."""
     cells = enumerate(row.cells)
     return {n: c for n, c in cells if n != side and isinstance(c, str) and _is_name(c)}
 
@@ -339,9 +359,9 @@ def _has_names(cells: list[str]) -> bool:
     return bool(cells) and all(_is_name(cell) and not _UNMEASURED.fullmatch(cell) for cell in cells)
 
 
-def _refuse_further_tables(square: _Square) -> None:
+def _refuse_second_table(square: _Square) -> None:
     """Raises ``OptionNeeded`` if another matrix follows, with the lines to leave out."""
-    rows, side = square.sheet.rows[square.index :], square.side
+    rows, side = square.sheet.rows[square.header_index :], square.label_column
     end, seen = rows[0].line, set[str]()
 
     def label(row: SheetRow) -> str:
@@ -349,6 +369,7 @@ def _refuse_further_tables(square: _Square) -> None:
 
     for row, below in pairwise(rows[1:]):
         names = {words(name) for name in _names(row, side).values()}
+        # A long table may repeat its header, followed by cities that had no row yet.
         is_continued = row.cells == rows[0].cells and label(below) not in seen
         if len(names) > 1 and label(below) in names and not is_continued:
             text = "another table begins here; to read only the first"
@@ -358,34 +379,35 @@ def _refuse_further_tables(square: _Square) -> None:
             seen.add(label(row))
 
 
-def _narrowed(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str], list[str]]:
+def _drop_unneeded(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str], list[str]]:
     """Drop unneeded cities; return the smaller sheet, its city columns and the dropped names."""
-    sheet, index, side = square.sheet, square.index, square.side
-    every = _names(sheet.rows[index], side)
+    sheet, index, side = square.sheet, square.header_index, square.label_column
+    columns = _names(sheet.rows[index], side)
     below = (row for row in sheet.rows[index + 1 :] if sum(cell != "" for cell in row.cells) > 1)
     labels = {row.line: words(row.cells[side]) for row in below if side < len(row.cells)}
-    needed, labelled = _needed((*every.values(), *labels.values()), options), {*labels.values()}
+    needed, labelled = _needed((*columns.values(), *labels.values()), options), {*labels.values()}
     rows = (row for row in sheet.rows if row.line not in labels or labels[row.line] in needed)
     names = {
         number: name
-        for number, name in every.items()
+        for number, name in columns.items()
         if words(name) in needed
         and (words(name) in labelled or not _has_names(cells_below(sheet, index, number)))
     }
-    others = [name for name in every.values() if words(name) not in needed]
+    others = [name for name in columns.values() if words(name) not in needed]
     return Sheet(sheet.name, tuple(rows), sheet.separator), names, others
 
 
 def _from_square(square: _Square, options: Reading) -> list[Raw]:
+    """Read a square table as a list of {"from", "to", "ms"}."""
     if square.doubt and not options.row_order:
         text = f"{square.doubt}; put each row's city before it or, if their order is the columns'"
         raise OptionNeeded(text, row_order="as-columns")
-    _refuse_further_tables(square)
+    _refuse_second_table(square)
     options.refuse_others(
-        "a square table", *(option for option in OPTIONS if option not in _OF_ROWS)
+        "a square table", *(option for option in OPTIONS if option not in _LIST_OPTIONS)
     )
-    index, side = square.index, square.side
-    sheet, names, others = _narrowed(square, options)
+    index, side = square.header_index, square.label_column
+    sheet, names, others = _drop_unneeded(square, options)
     columns = tuple(Column(name, (), required=False, numeric=True) for name in names.values())
     header = Header(sheet, index, {side: ("", ""), **{n: (name, "") for n, name in names.items()}})
     unit = words(options.units.get("latency", ""))
@@ -395,18 +417,18 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     options.summary.rows += len(square.sheet.rows) - len(sheet.rows)
     account_for(parsed, (), options, used=others)
     corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
-    unit = unit or _remarked((*parsed.remarks, corner))
+    unit = unit or _unit_in_notes((*parsed.remarks, corner))
     doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
-    above = {words(name) for name in names.values()}
-    left: dict[str, str] = {}
+    column_cities = {words(name) for name in names.values()}
+    row_cities: dict[str, str] = {}
     errors = []
     for record in parsed.records:
         city = str(record.cells[""].value) if "" in record.cells else ""
-        if not city or words(city) in left:
+        if not city or words(city) in row_cities:
             text = f'duplicate row for the city "{city}"' if city else "the row names no city"
             errors.append(FileError(text, record.line, side + 1))
         else:
-            left[words(city)] = city
+            row_cities[words(city)] = city
     if errors:
         raise skipping(errors[0], [error.line for error in errors])
 
@@ -415,18 +437,22 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
         for name in names.values():
             cell = record.cells.get(name)
             text = "" if cell is None else str(cell.value)
-            is_pair = words(name) in left and words(city) in above
-            if is_pair or _UNMEASURED.fullmatch(text) or not _is_name(text):  # else a remark
-                row = {"from": city, "to": left.get(words(name), name)}
+            is_pair = words(name) in row_cities and words(city) in column_cities
+            # Text in a column or row that is not a city's is a remark, and is skipped.
+            if is_pair or _UNMEASURED.fullmatch(text) or not _is_name(text):
+                row = {"from": city, "to": row_cities.get(words(name), name)}
                 pairs.append({**row, "ms": _ms(parsed, cell, unit)})
         return pairs
 
     return [pair for pairs in converted(parsed, pairs_of, options)[0] for pair in pairs]
 
 
-def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
-    """Drop the city pairs without a measured latency. A city without any measurement stays in the
-    matrix, so that a later error can name its missing pairs."""
+def _drop_unmeasured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
+    """Drop the city pairs without a measured latency.
+
+    ``zeros`` are the pairs whose 0 is meant literally; they stay unless the opposite direction was
+    measured. A city without any measurement stays too, so that an error can name its missing pairs.
+    """
     kept = [pair for pair in pairs if pair["ms"]]
     gaps = sum(not pair["ms"] and pair["from"] != pair["to"] for pair in pairs)
     linked = {frozenset((pair["from"], pair["to"])) for pair in kept}
@@ -458,7 +484,7 @@ def _needed(cities: Iterable[str], options: Reading) -> set[str]:
     return needed
 
 
-def _named_alike(pairs: list[Raw]) -> list[Raw]:
+def _unify_names(pairs: list[Raw]) -> list[Raw]:
     """Unify city names that differ in case or punctuation to their most frequent spelling."""
     spelled: dict[str, Counter[str]] = {}
     for end in _ENDS:
@@ -469,8 +495,9 @@ def _named_alike(pairs: list[Raw]) -> list[Raw]:
 
 
 def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
+    """Read a table with one row per pair of cities as a list of {"from", "to", "ms"}."""
     parsed = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
-    unit = parsed.units.get("latency") or _remarked(parsed.remarks)
+    unit = parsed.units.get("latency") or _unit_in_notes(parsed.remarks)
     doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
     options.summary.note(f'latencies are from "{parsed.headers.get("latency")}", in {unit or "ms"}')
 
@@ -490,11 +517,11 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     return converted(parsed, pair, options, records)[0]
 
 
-def _remarked(rows: Iterable[SheetRow]) -> str:
+def _unit_in_notes(rows: Iterable[SheetRow]) -> str:
     """The latency unit in a table's titles and notes, or "". Raises ``FileError`` for two units."""
     name = ""
     for row in rows:
-        for match in _REMARKED.finditer(row.text):
+        for match in _UNIT_IN_NOTE.finditer(row.text):
             if name and name.rstrip("s") != words(match[1]).rstrip("s"):
                 text = f'both "{name}" and "{match[1]}" may be the unit; for the first'
                 raise OptionNeeded(text, row.line, units={"latency": name})
@@ -508,7 +535,7 @@ def _ms(parsed: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
     if cell is None or _UNMEASURED.fullmatch(str(cell.value)):
         return None
     number, own_unit = parsed.number(cell)
-    named = [_LONG.get(word, word) for word in (words(own_unit) or unit).split() if word != "in"]
+    named = [_ALIASES.get(word, word) for word in (words(own_unit) or unit).split() if word != "in"]
     factor = _TO_MS.get(named[0]) if len(named) == 1 else None if named else Decimal(1)
     if factor is None:
         raise FileError(f'unknown unit "{own_unit or unit}"', cell.line, cell.column)

@@ -23,9 +23,9 @@ from scenarios.workload.evidence import EvidenceDesk
 MAX_NODES: Final = 4095
 """The limit on validators, observers and clients together: event ids have 12 bits for a node."""
 FEW_PARTIES: Final = 100
-"""With at most this many parties in the genesis, each gets a client, even if it sends nothing. A
-change of the workload then doesn't affect the random numbers of other clients. Investors that are
-generated in bulk (a crowd) get one only if they send."""
+"""With at most this many parties in the genesis, each gets a client, even if it sends nothing. The
+clients' random numbers then stay the same when the workload changes. Investors that are generated
+in bulk are the exception: they get a client only if they send."""
 
 
 def sending_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:
@@ -67,10 +67,10 @@ def room_problem(scenario: Scenario, clients: int) -> str:
 
 def fault_selectors(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yield (field path, selector) for each node or group of nodes that a fault names."""
-    for place, fault in entries("faults", scenario.faults, Fault):
-        tables: list[tuple[str, msgspec.Struct]] = [(f"{place}.", fault)]
+    for path, fault in entries("faults", scenario.faults, Fault):
+        tables: list[tuple[str, msgspec.Struct]] = [(f"{path}.", fault)]
         if fault.when is not None:
-            tables.append((f"{place}.when.", fault.when))
+            tables.append((f"{path}.when.", fault.when))
         for prefix, struct in tables:
             encoded = zip(struct.__struct_encode_fields__, struct.__struct_fields__, strict=True)
             for written, name in encoded:

@@ -39,7 +39,8 @@ def real_weeks_of(scenario: Scenario) -> RealWeeks | None:
 
 
 def planned_timetable(scenario: Scenario) -> Timetable:
-    """The timetable of a scenario, without the holidays that a ``market`` workload draws."""
+    """Maps a scenario's business days to times. It lacks any random holidays that a ``market``
+    workload adds, because those depend on the seed."""
     first, closed, openings_us = planned_days(scenario)
     kind = RealWeeks if has_real_weeks(scenario) else Timetable
     return kind(first, closed, scenario.calendar.day, openings_us)
@@ -48,7 +49,7 @@ def planned_timetable(scenario: Scenario) -> Timetable:
 def hours_of(scenario: Scenario) -> OpeningHours | None:
     """The opening hours of a scenario's business days; None without ``calendar.hours``."""
     calendar = scenario.calendar
-    if calendar.hours is None or not calendar.day:  # validation reports the latter
+    if calendar.hours is None or not calendar.day:  # validation reports a day length of 0
         return None
     first, closed, openings_us = planned_days(scenario)
     coming = tuple(sorted(day for day in closed.holidays if day >= first))
@@ -64,8 +65,11 @@ def business_year(first: datetime.date, closed: ClosedDays, number: int = 0) -> 
 
 
 def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[int]]:
-    """Return (first business date, closed days that don't depend on the seed, opening times). Days
-    after the last opening time follow at regular intervals."""
+    """Return (the first business date, the closed days, the times at which the first days open).
+
+    Days after the last listed one open at regular intervals, so a single time usually suffices.
+    Holidays that depend on the seed are not among the closed days.
+    """
     spec, workloads = merged(scenario), scenario.workload
     first = first_business_day(scenario, spec)
     closed = closed_days(spec).union(*(load.holidays(first) for load in workloads))
@@ -75,14 +79,17 @@ def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[in
     scripted = sorted(
         pair for load in workloads if isinstance(load, Script) for pair in load.openings()
     )
+    # A ``days`` or ``market`` workload opens all days at regular intervals. The exception is a
+    # ``days`` workload that stops after ``count`` days, where a script may open the later ones.
     if opener is not None and not (scripted and days and days.count):
         return first, closed, [opener.start]
     openings_us, next_day = list[int](), first
-    if days is not None and days.count:  # a script opens the later days
+    if days is not None and days.count:
         kind = RealWeeks if has_real_weeks(scenario) else Timetable
         regular = kind(first, closed, scenario.calendar.day, [days.start])
         openings_us = [regular.span_us(number)[0] for number in range(days.count)]
         next_day = regular.date_of(days.count)
+    # Count a scripted opening only if it is for the next business day, and in order of time.
     for at_us, day in scripted:
         if day == next_day and (not openings_us or at_us >= openings_us[-1]):
             openings_us.append(at_us)

@@ -3,9 +3,8 @@
 A *series* is a bond or commodity, and a *token* a currency that a scenario defines, whose decimal
 places are passed as ``decimals``. *Plain notation* is a number and an asset, like "10.50 USD".
 
-``scenarios.loading.user_notation.notation`` rewrites dates, face values and amounts of tokens
-before they are parsed. A loaded scenario counts a token in minor units, so only code that reads or
-writes text for people passes ``decimals``.
+A file states tokens in major units ("1.63 USDC"), but loading rewrites them to minor units
+("163 USDC"). So only code that reads or writes text for people needs to pass ``decimals``.
 """
 
 from __future__ import annotations
@@ -56,8 +55,8 @@ _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
 
 
 def _asset_places(asset: str, decimals: Decimals) -> int:
-    """The decimal places of an asset in a file. Unlike ``places_of``, it never takes the asset for
-    a commodity's unit, since a series may be called "barrels"."""
+    """The decimal places of a currency or token; 0 for any other name. ``places_of`` won't do here:
+    it also knows commodities' units, and would mistake a series called "barrels" for one."""
     return CURRENCIES.get(asset, decimals.get(asset, 0))
 
 
@@ -99,8 +98,9 @@ def asset_if_decimal(text: str) -> str:
 
 
 def parse_major(text: str, series_places: Decimals) -> Amount | None:
-    """Parse an amount of a series with a decimal point, which is in major units of the series'
-    currency or in fine ounces. None for any other notation. Raises ``UnitError``."""
+    """Parse an amount of a series that has a decimal point, such as "10.00 RTB-31"; None for any
+    other notation. The number is in major units of the series' currency, or in ounces of its metal.
+    Raises ``UnitError``."""
     if (series := asset_if_decimal(text)) not in series_places:
         return None
     return whole_amount(
@@ -141,8 +141,8 @@ def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
 
 
 def as_loaded(text: str, decimals: Decimals) -> str:
-    """Rewrite "1.63 USDC" in minor units, as "163 USDC"; any other text than the amount of a token
-    stays as it is. Raises ``UnitError``."""
+    """Rewrite a token amount in major units, "1.63 USDC", in minor units: "163 USDC". Any other
+    text is returned unchanged. Raises ``UnitError``."""
     return show_amount(parse_amount(text, decimals)) if _is_token(text, decimals) else text
 
 

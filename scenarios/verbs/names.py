@@ -78,13 +78,13 @@ class Names:
         self._new_accounts: Final[dict[str, list[str]]] = {}
         """For each account outside genesis, the parties that are planned to open it."""
         self._early_accounts: Final[dict[str, list[tuple[str, str]]]] = {}
-        """Owner -> (id, opener) of each account that was planned before that owner was known."""
+        """Owner -> (account id, opener), for accounts that were planned before their owner was."""
         self._all_accounts: Final[dict[str, list[str]]] = defaultdict(list)
         """Owner -> its accounts, except those that moves open."""
         for account in genesis.accounts:
             self._all_accounts[account.owner].append(account.id)
         self._moves: Final[dict[str, list[Move]]] = defaultdict(list)
-        """Investor -> its moves, in order of time. Moves of a firm's customers have the key ""."""
+        """Investor -> its moves, in order of time. The key "" has the moves of whole firms."""
         self.move_count = 0
         self._custodies: Final[dict[str, Custody]] = {}
         """Investor -> the last result of ``custody``, as a cache."""
@@ -110,8 +110,8 @@ class Names:
                 self._note_opening(account, id_, opened_by)
 
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
-        """Learn of an account that is opened during the run. Only a party's first account goes by
-        the party's name, so that a new one never diverts its payments."""
+        """Learn of an account that is opened during the run. A party's name comes to stand for it
+        only if the party had no account, so that opening another never diverts its payments."""
         self.account_ids.add(id_)
         if owner not in self.roles:
             self._early_accounts.setdefault(owner, []).append((id_, opened_by))
@@ -145,7 +145,7 @@ class Names:
         return sorted(due)
 
     def home(self, party: str, at_us: int) -> str:
-        """The account that moves have made an investor's name mean by a time; else empty."""
+        """The account to which an investor has moved by ``at_us``; empty if it has not moved."""
         return self.custody(party, self.moves(party, at_us)).home if self._moves else ""
 
     def custody(self, party: str, moves: list[Move]) -> Custody:
@@ -154,8 +154,8 @@ class Names:
             return Custody(party, {})
         own = {id_: min(self.custodians_of(id_)) for id_ in self._all_accounts[party]}
         custody = self._custodies.get(party)
-        # Most calls only add moves to those of the last call. But workloads may plan moves out of
-        # order, and then all are replayed.
+        # Usually ``moves`` extends the list of the last call, so only the new ones are applied. If
+        # a workload has planned a move out of order, start again.
         if custody is None or custody.own != own or custody.moves != moves[: len(custody.moves)]:
             custody = self._custodies[party] = Custody(party, own)
         for move in moves[len(custody.moves) :]:
@@ -176,8 +176,8 @@ class Names:
         return all(id_ == usual and id_ in self._new_accounts for id_ in self._owned[party])
 
     def money(self, text: str, field: str) -> Money:
-        """An amount in plain notation; ``scenarios.loading.user_notation.verb_amounts`` rewrites
-        the others."""
+        """Parse an amount such as "10.50 USD". Other notations were rewritten to this one when the
+        scenario was loaded."""
         try:
             amount = resolve_amount(text, self.tokens, self.units)
         except UnitError as error:
@@ -211,8 +211,8 @@ class Names:
         return self._accounts[name].owner
 
     def account(self, name: str, asset: str, field: str, sends: str = "") -> Account:
-        """The account with this id, or the one in which the party with this id keeps an asset.
-        ``sends`` is the type of the transaction that its owner must send, if any."""
+        """The account with this id, or the usual account for ``asset`` of the party with this id.
+        ``sends`` is the type of transaction that the owner must send; it only refines an error."""
         if self.owner(name, field) != name:
             return self._accounts[name]
         if home := self.home(name, self.at_us):
@@ -229,7 +229,9 @@ class Names:
             remedy = "give the party `balance = []` in genesis.parties"
             raise VerbError(field, f'"{name}" has no account; {remedy}')
         funded = [id_ for id_ in owned if (id_, asset) in self._funded]
-        # An exchange may hold its clients' assets in its own name, so a usual name goes first.
+        # Prefer NAME/bonds for a series, then the only account with an opening balance of the
+        # asset, then NAME/cash. An exchange's funded account may hold its clients' assets, not its
+        # own.
         candidates = [account_id(name, "bonds")] if asset in self.series else []
         if len(funded) == 1:
             candidates += funded
@@ -242,8 +244,8 @@ class Names:
         return self._accounts[owned[0]]
 
     def balance_account(self, name: str, asset: str, at_us: int) -> str:
-        """The id of the account that ``name`` means in a question about a balance at a time. Unlike
-        in a verb, an account's own id goes before a party's."""
+        """The id of the account whose balance ``name`` asks for at ``at_us``. If ``name`` is the id
+        of both an account and a party, it means the account here, but the party in a verb."""
         name = self.id_of(name)
         if name in self.account_ids or name not in self.roles:
             return name
@@ -268,13 +270,14 @@ class Names:
         raise VerbError(field, f"{problem}; name one of the accounts of {owner}: {known}")
 
     def usual_cash_account(self, name: str, currency: str, field: str) -> Account:
-        """The named account if it starts with the currency, or else its owner's usual one."""
+        """The named account if it has an opening balance in ``currency``; otherwise its owner's
+        usual account for that currency."""
         is_funded = (name, currency) in self._funded
         return self.account(name if is_funded else self.owner(name, field), currency, field)
 
     def cash_account_beside(self, name: str, currency: str) -> Account | None:
-        """The account that the genesis provides for the cash of the securities account ``name``:
-        its stated ``cash_account``, or one at the same custodian that starts with the currency."""
+        """The cash account that belongs to the securities account ``name``: its ``cash_account``,
+        or else one of the same owner and custodian with an opening balance in ``currency``."""
         named = self._accounts[name]
         if named.cash_account:
             return self._accounts[named.cash_account]
@@ -287,7 +290,7 @@ class Names:
         return not self.custodians_of(first).isdisjoint(self.custodians_of(second))
 
     def custodians_of(self, id_: str) -> set[str]:
-        # An investor's account that states no custodian is covered by the investor's own.
+        # If an account names no custodian, its owner's custodian counts.
         keepers = self.keepers(self._accounts[id_])
         return {self._first_custodians.get(keeper) or keeper for keeper in keepers}
 

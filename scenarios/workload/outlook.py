@@ -22,9 +22,9 @@ from scenarios.workload.base import Context
 
 
 class Outlook:
-    """A digest of the plans of all workloads except the one at ``context.index``.
+    """A summary of the plans of all workloads except the one at ``context.index``.
 
-    Steps that the ledger is expected to refuse count only in ``times_us``.
+    A step that the ledger is expected to refuse appears in ``times_us``, but moves no assets.
     """
 
     def __init__(self, context: Context) -> None:
@@ -33,7 +33,8 @@ class Outlook:
         self.times_us: Final[list[int]] = []
         """The times of all steps, in order."""
         self.held_after: Final[dict[Holding, datetime.date]] = {}
-        """The day of the first step that may fill a holding; ``date.min`` for opening balances."""
+        """The day of the first step that may credit a holding; ``date.min`` for opening
+        balances."""
         self.deliveries: Final[dict[datetime.date, Counter[Holding]]] = defaultdict(Counter)
         """The minor units that are to leave each free balance on each day."""
         self._closed: Final = context.closed()
@@ -70,7 +71,7 @@ class Outlook:
             case tx.DvpAccept() | tx.DvpMatch() if body.id in self._trades:
                 trade = self._trades.pop(body.id)
                 day = self._today
-                # An acceptance reserves both legs at once, whatever the settlement date.
+                # DvpMatch takes the assets on the settlement date; DvpAccept reserves them at once.
                 if isinstance(body, tx.DvpMatch) and trade.settlement_date:
                     day = max(day, payment_day(trade.settlement_date, self._closed))
                 self._move(day, trade.legs())

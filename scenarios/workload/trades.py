@@ -1,4 +1,4 @@
-"""``trades``: the holders of a market trade all its series, at about their prices.
+"""The ``trades`` workload: banks and investors trade at random, at about the market prices.
 
 A *series* is a bond, bill or commodity. Each trade is a delivery versus payment (DvP) in three
 transactions: proposal, acceptance and settlement. The plan is made before the run, so ``_Market``
@@ -44,10 +44,9 @@ MAX_PERCENT: Final = 5
 SPREAD: Final = 200
 """A price differs from that of its series by at most one part in this many: 0.5 %."""
 DRAWS: Final = 20
-"""The number of times that an arrival looks for a buyer who can pay, before it is left out."""
+"""The number of attempts to draw an affordable trade for one time slot, before it is skipped."""
 MOVE_US: Final = 5_000_000
-"""The time after its `move` in which an investor doesn't trade, since a trade may not wait for
-it."""
+"""An investor doesn't trade for this long after a `move`, which may not have completed yet."""
 
 Holding = tuple[str, str]
 """(account, asset)."""
@@ -68,7 +67,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     """
 
     NEEDS_DAYS = False
-    SKIPS = True
+    SKIPS = True  # a trade is left out if no buyer has the cash
 
     step: Duration = 500_000
     """The time from proposal to acceptance, and from there to settlement."""
@@ -77,6 +76,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
 
     @property
     def each(self) -> int:
+        """The number of transactions in each trade."""
         return 3
 
     @property
@@ -90,7 +90,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     def submissions(self, context: Context) -> Iterator[Submission]:
         market = _Market(context)
         for index, earlier in enumerate(context.workloads[: context.index]):
-            if isinstance(earlier, Trades):  # Its trades have changed the holdings.
+            if isinstance(earlier, Trades):  # Replay it, so that ``market`` books its trades.
                 list(earlier.steps_in(replace(context, index=index), market))
         return iter(sorted(self.steps_in(context, market), key=lambda step: step.at_us))
 
@@ -115,7 +115,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
                 payment=payment,
                 deadline_us=at_us + DEADLINE_US,
             )
-            # The price is that of the settlement, so its day decides who gets a coupon.
+            # Accrued interest is priced for the day of settlement, which decides who gets a coupon.
             proposal, day = with_price_day(surroundings, proposal, settles_us, lead_us=self.step)
             yield replace(Submission.of(at_us, seller, proposal), priced_on=day)
             yield Submission.of(at_us + self.step, buyer, tx.DvpAccept(id=id_))
@@ -149,8 +149,8 @@ class _Market:
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
         self._planned: Final = planner_after(context, len(context.workloads)).names
-        """Resolves names after all verbs, including moves. The books below ignore moves: they keep
-        each holding under its account in the genesis."""
+        """Resolves names to accounts, taking moves into account. ``_names`` and the books below
+        ignore moves: they keep each holding under its account in the genesis."""
         self._traders: Final = _traders(context)
         self._prices_e4: Final = _prices_e4(context)
         self._free: Final[Counter[Holding]] = Counter()
@@ -164,7 +164,7 @@ class _Market:
             account.id for account in context.genesis.accounts if account.owner in traders
         }
         self._credits: Final[list[tuple[int, Holding, int]]] = []
-        """A heap of the amounts that are still to arrive, by time."""
+        """A heap of (time, holding, amount) for the amounts that are still to arrive."""
         for balance in context.genesis.balances:
             if balance.partition == "free":
                 self._credit((balance.account, balance.asset), balance.amount)
@@ -172,9 +172,9 @@ class _Market:
             holding, party = (account, asset), account.partition("/")[0]
             # If the party has moved to this account, book the change under its original one.
             if party in traders and account == self._planned.home(party, at_us):
-                with suppress(VerbError):  # It had several accounts, and so doesn't trade.
+                with suppress(VerbError):  # A party with several accounts doesn't trade anyway.
                     holding = self._names.account(party, asset, "").id, asset
-            if change < 0:  # It is set aside from the start, so that no trade makes its step fail.
+            if change < 0:  # Reserve a planned debit from the start, so that no trade spends it.
                 self._free[holding] += change
             else:
                 heappush(self._credits, (at_us, holding, change))
@@ -208,7 +208,7 @@ class _Market:
         held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
         choices = [series for series in held if self._is_alive(series, day)]
         for _ in range(DRAWS if choices else 0):
-            deal = self._try(self._stream.pick(choices), day)
+            deal = self._draw_once(self._stream.pick(choices), day)
             parties = (self.owner(leg.source) for leg in deal or ())
             if deal and not any(self._is_moving(party, at_us, settles_us) for party in parties):
                 # The payer's side is debited at once, and the receiver credited only at settlement.
@@ -233,7 +233,7 @@ class _Market:
             return True
         return day < min(series.maturity_date, redemption_day(series, self._days.closed))
 
-    def _try(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
+    def _draw_once(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
         """Draws one random trade, as (delivery, payment); None if it is not possible."""
         stream, names = self._stream, self._names
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
@@ -294,8 +294,11 @@ def _prices_e4(context: Context) -> dict[str, int]:
 
 
 def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
-    """Yield (time, holding, change) for the debits of verbs and scripts, and the credits of verbs.
-    A verb's credit counts from its last step, and only if the verb must succeed."""
+    """Yield (time, holding, change) for the balance changes that verbs and scripts have planned.
+
+    All debits count. A credit counts only if it comes from a verb that is expected to succeed, and
+    only from the time of that verb's last transaction.
+    """
     for index, workload in enumerate(context.workloads):
         if not isinstance(workload, Verbs | Script) or not whole(workload):
             continue

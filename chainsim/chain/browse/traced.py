@@ -39,8 +39,8 @@ def records(path: Path, pattern: bytes, spans: Sequence[tuple[int, int]] = ()) -
         while chunk := file.read(_CHUNK_BYTES) + file.readline():
             first, last = _TIME.search(chunk), _TIME.search(chunk, chunk.rfind(b"\n", 0, -1))
             # Use the times of the chunk's first and last lines to stop after the last span, or to
-            # skip to the next one. A check's violation may be written long after the time that it
-            # states, so a chunk with one says nothing reliable about times.
+            # skip this chunk. A violation record may be written long after the time that it states,
+            # so always search a chunk that contains one.
             if spans and first and last and b'"record":"violation"' not in chunk:
                 starts = [start for start, end in spans if end + _DISORDER_US >= int(first[1])]
                 if not starts:

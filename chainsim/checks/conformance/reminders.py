@@ -3,6 +3,9 @@
 Such an obligation is a *duty*: for example, a backup must forward a client's request to the
 primary. Each message that calls for it again is a *reminder*. Sending the required message
 *discharges* the duty, and a validator that ignores too many reminders fails the check.
+
+The functions ``duties.owes_…`` count a reminder, and return a description if the duty is overdue.
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -33,13 +36,16 @@ class Reminders:
         self._originals: Final[dict[tuple[object, ...], Message | None]] = {}
         """Messages as sent, by ``_key``; None for a request number that was used twice."""
         self._statuses: Final[dict[str, Status]] = {}
-        """Each validator's latest STATUS, except those that peers may drop as replays."""
+        """Each validator's latest STATUS. One that reports less progress than an earlier one is not
+        stored, because peers may drop it as a replay."""
         self._clocks_us: Final[dict[str, int]] = defaultdict(int)
         """Each validator's highest clock reading: a step back must not count as elapsed time."""
         self._keys: Final = {p.id: p.public_key for p in genesis.parties} if genesis else {}
-        """Parties' keys that every validator accepts: in the genesis, and never replaced."""
+        """Party -> its public key, if it still has its genesis key. Every validator accepts such a
+        key, however far it lags, so it has no excuse to ignore the party's requests."""
 
     def executed(self, block: Block) -> None:
+        """Forget the keys that the block replaces."""
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type in ("KEY_ROTATE", "KEY_RECOVER") and receipt.code == "OK":
                 self._keys.pop(getattr(body_in(request), "party", request.sender), None)
@@ -64,10 +70,12 @@ class Reminders:
                 self._originals[_key(message)] = message
 
     def _sent_status(self, node: Validator, status: Status) -> None:
-        if not status.signature:  # it lacks the key with which it would vote (rule 29)
+        if (
+            not status.signature
+        ):  # The sender has no voting key, so it can't change views (rule 29).
             duties.discharge(node, duties.JOIN)
             duties.discharge(node, duties.OPEN)
-        if not status.active:  # it may have crashed while entering its view (rule 23)
+        if not status.active:  # The sender may have crashed while entering its view (rule 23).
             duties.discharge(node, duties.FORWARD)
             duties.discharge(node, NEW_VIEW)
         last = self._statuses.get(node.name, status)
@@ -101,9 +109,12 @@ class Reminders:
         return ""
 
     def _processed_status(self, node: Validator, status: Status, now: Moment) -> str:
+        """Handle the STATUS of a peer (the *asker*) that is still changing views. ``node`` must
+        resend the NEW-VIEW if it has entered its view, and otherwise its own VIEW-CHANGE."""
         facts, asker = self._facts, status.sender
         if status.active or not status.signature or status != self._statuses.get(asker):
-            # Another STATUS in the asker's name may use up its rate limit (rule 32).
+            # This STATUS obliges nobody. But ``node`` limits its answers per peer (rule 32), and
+            # this one may have used up the allowance, so earlier reminders stop counting.
             duties.discharge(node, VIEW_CHANGE, asker)
             duties.discharge(node, NEW_VIEW, asker)
             return ""
@@ -122,6 +133,7 @@ class Reminders:
         return duties.owes_view_change(facts, node, asker, status.view, now)
 
     def _is_intact(self, message: Message) -> bool:
+        """Whether the message arrived exactly as its author sent it."""
         return self._originals.get(_key(message)) == message
 
 

@@ -143,7 +143,7 @@ class Audit:
         books.now_us = block.header.time_us
         books.income.clear()
         books.debt_changes.clear()
-        # Without open trades nothing expires, but the checks must see a receipt that claims so.
+        # Even without open trades, judge the system receipts: one may wrongly claim an expiry.
         if books.trades or (block.system_receipts and not self._trusts_queue):
             self._expire(record, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
@@ -235,6 +235,7 @@ class Audit:
     def _objections(
         self, step: AuditStep, request: Request, transaction: Transaction | None
     ) -> Objections:
+        """Yield the reasons to refuse a request: general ones first, then those of its rule."""
         if transaction is None:
             yield Objection(AUTHORITY, "the request is not a transaction")
             return
@@ -253,7 +254,8 @@ class Audit:
         if self._is_stale(request):
             is_repeat = request.number in step.books.numbering[request.sender].used
             outside = Objection(AUTHORITY, "its number is outside the sender's window")
-            yield UNDECIDED if is_repeat else outside  # ``exactly-once`` judges a repeat
+            # The check ``exactly-once`` judges repeats, so here success and refusal both pass.
+            yield UNDECIDED if is_repeat else outside
         if step.succeeded and isinstance(transaction.body, Evidence):
             culprit = dict(step.receipt.data).get("culprit")
             if culprit in self._honest:
@@ -294,7 +296,7 @@ class Audit:
                 for what in invariant.on_postings(step):
                     invariant.fail_at(record, Text("{}: {}", label(receipt), what))
         if self.books.payments or self.books.matched:
-            queues.wake(step)
+            queues.wake(step)  # marks the queued items that this receipt may have unblocked
 
     def _report(self, record: Executed, subject: str, objection: Objection) -> None:
         if check := self._checks.get(objection.check):
@@ -312,7 +314,8 @@ def _wrong_postings(step: AuditStep, check: str, excess: dict[BalanceKey, int]) 
         category = ""
     elif check == ENTITLEMENTS and any(excess[key] for key in excess if key[2] == "frozen"):
         category = entitlements.FROZEN
-    # Frozen balances and credits come first: they name who received too much or too little.
+    # Each check reports only its first message. So begin with frozen balances and credits, whose
+    # messages name the account that received too much or too little.
     for key in sorted(
         excess, key=lambda key: (key[2] != "frozen", step.expected.get(key, 0) < 0, key)
     ):
@@ -335,6 +338,7 @@ def _wrong_postings(step: AuditStep, check: str, excess: dict[BalanceKey, int]) 
 
 
 def _wrong_results(step: AuditStep, check: str) -> Objections:
+    """Yield an objection for each named result in the receipt that isn't what the rule expects."""
     reported = dict(step.receipt.data)
     for name, right in step.results.items():
         stated = reported.get(name, "nothing")

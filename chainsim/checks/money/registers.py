@@ -73,6 +73,7 @@ class Registers(MoneyProperty):
     phrase = "a party, account, licence, date or rate was recorded against the rules"
 
     def at_end(self, end: RunEnd) -> None:
+        """Compare the audit's books with the final state of each ledger at the same height."""
         for node, entries in end.entries.items() if self.context.genesis else ():
             height = end.ledgers[node].height
             if height == self.books.counts["blocks"]:
@@ -116,6 +117,7 @@ def _change_key(step: AuditStep, party: Party, key: bytes) -> Objections:
     if step.succeeded:
         books.keys.discard(party.public_key)
         books.keys.add(key)
+        # Remember the request numbers used under the old key, in case a recovery restores that key.
         books.old_numbering[party.id, party.public_key] = books.numbering[party.id]
         books.parties[party.id] = replace(party, public_key=key)
 
@@ -151,6 +153,7 @@ def _open_account(step: AuditStep, body: AccountOpen) -> Objections:
             yield Objection(REGISTERS, "{} has not made the sender its custodian", owner.id)
         if step.succeeded:
             books.parties[owner.id] = replace(owner, custodian=step.sender)
+            # The owner's queued payments and trades now count towards the new custodian's total.
             books.customers_waiting[owner.custodian] -= books.waiting[owner.id]
             books.customers_waiting[step.sender] += books.waiting[owner.id]
     if step.succeeded:
@@ -215,7 +218,8 @@ def _open_day(step: AuditStep, body: DayOpen) -> Objections:
         yield Objection(REGISTERS, "the calendar doesn't cover {}", following.year)
     if not step.succeeded:
         return
-    # Take a snapshot of the holders for each coupon whose record date has now passed.
+    # A coupon is owed to those who held the bond on its record date, so take a snapshot of the
+    # holders once that date has passed. ``record_days`` has (day to check next, series), sorted.
     for entry in list(books.record_days.irange(maximum=(body.date,))):
         books.record_days.remove(entry)
         security = books.securities[entry[1]]
@@ -250,6 +254,7 @@ def _add_holidays(step: AuditStep, body: HolidaysAdd) -> Objections:
 
 
 def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
+    """Audit the daily fixing of an exchange rate or of a metal's price."""
     books = step.books
     if isinstance(body, FxFixing):
         currency = body.currency or books.genesis.currency

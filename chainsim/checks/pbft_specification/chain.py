@@ -131,6 +131,7 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
     era = facts.era_at(sequence + 1)
     if era.epoch == 0:
         return f"rule 27: an epoch began at block {sequence}, where no epoch ended"
+    # ``node.place[0]`` is the validator's current epoch.
     if node.place is not None and era.epoch <= node.place[0]:
         return f"rule 27: epoch {era.epoch} began in epoch {node.place[0]}"
     if sequence > node.max_executed:

@@ -11,9 +11,11 @@ More than f Byzantine validators can confirm a true result before any honest one
 a result is judged when that block arrives.
 """
 
-# A client *confirms* a result when it accepts it as final. An *entry node* is a node through which
-# a client sends, and whose single reply it trusts. The fault ``diverge`` makes an honest validator
-# miscalculate a block.
+# Terms used above and below:
+# - A client *confirms* a result when it accepts it as final (the trace record ``Final``).
+# - An *entry node* is a node through which a client sends, and whose single reply it trusts.
+# - The fault ``diverge`` makes an honest validator miscalculate a block.
+# - After a fork, the run's *chain* is one of the branches; the others are its *rivals*.
 
 from __future__ import annotations
 
@@ -45,7 +47,7 @@ from nodes.block import Block
 from nodes.client import QUEUE_FULL
 from nodes.ledger.values.receipts import Receipt
 
-_Place = tuple[Sequence, int]
+_Position = tuple[Sequence, int]
 """A position in the chain: (height, index in the block)."""
 
 
@@ -63,12 +65,13 @@ class ClientHistory(BlockProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._parties = context.roster.parties
-        self._receipts: dict[_Place, dict[Digest, Receipt]] = {}
-        """Receipts that honest clients have not confirmed yet, by (height, index) and by the hash
-        of their block. Only a fork puts several into one place."""
-        self._latest_final: _Place = (0, 0)
-        self._lower_bound: dict[tuple[NodeId, int], _Place] = {}
-        """Open request -> the latest chain position that any client had confirmed at submission."""
+        self._receipts: dict[_Position, dict[Digest, Receipt]] = {}
+        """Position -> block hash -> receipt, for the receipts that no client has confirmed yet.
+        A position has several receipts only after a fork."""
+        self._latest_final: _Position = (0, 0)
+        self._lower_bound: dict[tuple[NodeId, int], _Position] = {}
+        """(client, request number) -> the latest position that any client had confirmed when the
+        request was submitted. The request must be ordered after that position."""
         self._confirmed: defaultdict[NodeId, Numbers] = defaultdict(Numbers)
         self._queued: Counter[NodeId] = Counter()
         """The number of transactions that each client has yet to sign."""
@@ -80,17 +83,19 @@ class ClientHistory(BlockProperty):
         self._miscalculated: set[Outcome] = set()
         """The wrong results of validators that the fault ``diverge`` has hit."""
         self._misled: list[str] = []
-        """The party of each confirmed result that only a diverged ledger holds."""
-        self._top: Sequence = 0
+        """The parties that confirmed a miscalculated result, with one entry per result."""
+        self._honest_height: Sequence = 0
         """The highest block that an honest validator has executed."""
         self._ahead: dict[Sequence, Block] = {}
-        """The blocks above ``_top``, which only Byzantine validators have executed."""
+        """The blocks above ``_honest_height``, which only Byzantine validators have executed."""
         self._early: defaultdict[Sequence, list[Final]] = defaultdict(list)
         """By height, the confirmations of results in the blocks of ``_ahead``."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
-            is_ahead = record.sequence > self._top and record.node not in self.context.honest
+            is_ahead = (
+                record.sequence > self._honest_height and record.node not in self.context.honest
+            )
             if is_ahead and record.block is not None:
                 self._ahead[record.sequence] = record.block
             return
@@ -130,7 +135,8 @@ class ClientHistory(BlockProperty):
             self.fail(record.at_us, record.node, 0, what + ", but its disk is intact", "forgotten")
 
     def _was_sent(self, record: Submitted | Refused) -> bool:
-        """Whether the client has sent this number. A real client's trace may have gaps."""
+        """Whether the client has already sent a request with this number. Always False for real
+        processes, whose traces may have gaps (they are not ``lossless``)."""
         return self.context.lossless and 0 < record.number <= self._highest_sent[record.node]
 
     def _is_abandoned(self, record: Refused) -> bool:
@@ -139,7 +145,7 @@ class ClientHistory(BlockProperty):
             self._was_sent(record)
             and record.number not in self._confirmed[record.node]
             and record.node not in self._forgetful
-            and not self.context.inherited
+            and not self.context.inherited  # the chain doesn't continue an earlier one
         )
 
     def on_block(self, record: Executed, block: Block) -> None:
@@ -147,7 +153,7 @@ class ClientHistory(BlockProperty):
             if receipt.client in self._parties:
                 place = record.sequence, index
                 self._receipts.setdefault(place, {})[record.header_hash] = receipt
-        self._top = max(self._top, record.sequence)
+        self._honest_height = max(self._honest_height, record.sequence)
         self._ahead.pop(record.sequence, None)
         for final in self._early.pop(record.sequence, ()):
             self._on_final(final)
@@ -161,13 +167,13 @@ class ClientHistory(BlockProperty):
         confirmed = party, record.number, outcome.code, outcome.detail
         return _result(block.receipts[outcome.index]) == confirmed
 
-    def _in_chain(self, place: _Place) -> Receipt | None:
-        """The unconfirmed receipt at a place of the run's chain."""
+    def _in_chain(self, place: _Position) -> Receipt | None:
+        """The receipt at a position of the run's chain; None if it is absent or confirmed."""
         return self._receipts.get(place, {}).get(self.branch.hashes.get(place[0], b""))
 
     def _block_with(self, record: Final, outcome: Outcome) -> Digest | None:
-        """The hash of the block, on any branch of a fork, that holds a confirmed result; or
-        None."""
+        """The hash of the block that holds the confirmed result, on any branch; None if none
+        does."""
         wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
         receipts = self._receipts.get((outcome.height, outcome.index), {})
         return next(
@@ -175,14 +181,13 @@ class ClientHistory(BlockProperty):
         )
 
     def at_end(self, end: RunEnd) -> None:
-        """Report the results that clients confirmed on a branch of a fork that has been
-        abandoned."""
+        """Report the results that clients confirmed on an abandoned branch of a fork."""
         clients = {party: node for node, party in self.context.clients.items()}
         for block in filter(None, self.branch.rivals.values()):
             for index, receipt in enumerate(block.receipts):
                 place = block.header.height, index
-                is_open = block.header.hash in self._receipts.get(place, ())
-                if receipt.client not in clients or is_open:
+                is_unconfirmed = block.header.hash in self._receipts.get(place, ())
+                if receipt.client not in clients or is_unconfirmed:
                     continue
                 if _result(self._in_chain(place)) != _result(receipt):
                     template = "request {}: confirmed as {}, but on another branch than the chain's"
@@ -221,7 +226,7 @@ class ClientHistory(BlockProperty):
         self._untrusted.append((via, self.context.clients[record.node], record.number, outcome))
 
     def _deceptions(self) -> Iterator[tuple[NodeId, str]]:
-        """Yield (entry node, party) for each result that is not the chain's."""
+        """Yield (entry node, party) for each false result that a Byzantine entry node gave."""
         for via, party, number, outcome in self._untrusted:
             in_chain = outcome and _result(self._in_chain((outcome.height, outcome.index)))
             if outcome is None or in_chain != (party, number, outcome.code, outcome.detail):
@@ -245,6 +250,7 @@ class ClientHistory(BlockProperty):
         return replace(result, doubt=doubt)
 
     def _problem(self, record: Final, outcome: Outcome | None) -> Words:
+        """Describe what is wrong with a confirmed result; empty if nothing is."""
         key = (record.node, record.number)
         if record.number in self._confirmed[record.node]:
             return Text("confirmed twice")
@@ -263,7 +269,9 @@ class ClientHistory(BlockProperty):
             ):
                 what = "confirmed at index {}, where the chain holds request {} of {}"
                 return Text(what, outcome.index, receipt.number, receipt.client)
-            return Text("confirmed as {}, but the chain says {}", _said(outcome), _said(receipt))
+            return Text(
+                "confirmed as {}, but the chain says {}", _describe(outcome), _describe(receipt)
+            )
         if place <= (bound := self._lower_bound[key]):
             return Text("submitted after {} was confirmed, yet ordered before it", bound)
         return ""
@@ -279,7 +287,7 @@ class ClientHistory(BlockProperty):
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"
 
 
-def _said(result: Outcome | Receipt) -> str:
+def _describe(result: Outcome | Receipt) -> str:
     return f"{result.code} ({result.detail})" if result.detail else result.code
 
 

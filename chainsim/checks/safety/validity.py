@@ -24,8 +24,8 @@ from nodes.block import Block
 class Validity(BlockProperty):
     """Checks that ordered requests verify, and take effect only if their client signed them.
 
-    A request signed with another party's key may be ordered (rule 3), but the ledger must refuse it
-    with one of ``ENVELOPE_CODES``, so that it has no effect.
+    Consensus may order a request that is signed with another party's key (PBFT rule 3). The ledger
+    must then refuse it before looking at its content, with one of the ``ENVELOPE_CODES``.
     """
 
     name = "validity"
@@ -43,11 +43,13 @@ class Validity(BlockProperty):
         self._honest_parties = context.roster.parties
         self._requests = 0
         self._has_rules = profile_of(context).vets_requests
+        """Whether the protocol, like PBFT, must check co-signatures, sizes and block times."""
 
     def on_record(self, record: Record) -> None:
         if isinstance(record, Submitted):
             self._submitted.setdefault(record.digest, record.at_us)
         elif isinstance(record, Reached) and record.node in self.context.honest:
+            # An external protocol has decided a value that was never submitted (INVALID_DECISION).
             self.fail_at(record, record.cause, "invented")
 
     def on_block(self, record: Executed, block: Block) -> None:

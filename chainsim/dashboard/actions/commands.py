@@ -110,12 +110,14 @@ def _inject(run: LiveRun, line: str, leader: str | None) -> str:
     fault = read_fault_line(line, scenario, run.next_us)
     begins_us = fault.begins_us()
     when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
-    # With `ENDS_THEN`, `at` is the fault's end: a late start lasts from time 0 until then.
+    # A fault with `ENDS_THEN`, such as a late start, always begins at time 0. It can still be added
+    # while the run is at time 0.
     may_boot_again = fault.ENDS_THEN and run.now_us == 0
     if begins_us is not None and begins_us < run.next_us and not may_boot_again:
         raise Refused(f"{fault.kind} would begin in the past, at {when}")
     hits_leader_once = getattr(fault, "node", None) == "primary" and fault.every is None
-    # Name the leader that becomes Byzantine now. Resolving "primary" would cost a dry run.
+    # If the current leader turns Byzantine right now, name it directly. Otherwise an extra run of
+    # the scenario would be needed to find out who "primary" is.
     if leader and hits_leader_once and fault.makes_hostile() and begins_us == run.next_us:
         fault = replace(fault, node=leader)
     _validate(replace(scenario, faults=(*scenario.faults, fault)))
@@ -135,19 +137,20 @@ def _heal(run: LiveRun, name: str) -> str:
     """Ends all active faults, or those of the kind or the node ``name``."""
     name = name if name == "all" else NodeNames.of(run.scenario).selector(name)
     nodes_by_fault = {row.index: row.nodes for row in run.model.history.faults}
-    # These crashes have no end in the scenario, but their nodes run again.
+    # A crash whose node was restarted by other means has no end in the scenario, but is over.
     revived = revived_crashes(run.model.history)
     active = {}
     for index, fault in enumerate(run.scenario.faults):
-        is_meant = name in (
+        matches = name in (
             "",
             "all",
             fault.kind,
             *fault.selectors(),
             *nodes_by_fault.get(index, ()),
         )
-        # One microsecond later, so that it includes a fault that was typed in the same pause.
-        if is_meant and index not in revived and ended(fault, run.next_us + 1):
+        # ``ended`` gives None unless the fault is active and can end. Ask about one microsecond
+        # later, to include a fault that was typed during the same pause.
+        if matches and index not in revived and ended(fault, run.next_us + 1):
             active[index] = kind_of(fault)
     if not active:
         raise Refused("no such fault is active; Byzantine, triggered and repeated ones don't heal")
@@ -171,7 +174,8 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
     """Describes the state of each of the latest ``count`` typed verbs, as (text, style)."""
     lines, latest = [], receipt_block(run)
     for verb, sent in zip(run.recording.verbs, run.recording.sent, strict=True):
-        # Verbs of one pause are a microsecond apart. Later ones were typed before a rewind.
+        # Skip the verbs that lie ahead because the user has rewound the run. Verbs typed during one
+        # pause are a microsecond apart, so allow one microsecond for each.
         if (verb.at or 0) < run.next_us + len(run.recording.verbs):
             result, style = _result(run, sent, is_paused=is_paused)
             hint = " (r opens it)" if latest and _block_of(run, sent) is latest else ""
@@ -202,8 +206,9 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
     """Describes how a verb ended, and in which block."""
     assert sent.original.run is not None
     step = sent.original.run.steps[outcome.position]
-    # `seat` says what became of the node's place in the validator set, if the verb changes one.
-    if outcome.seat == "withdrawn":  # An admission's receipt is only that of the registration.
+    # `seat` says what became of a change to the validator set. If an admission was withdrawn, the
+    # receipt belongs to the node's registration, and says nothing about a vote.
+    if outcome.seat == "withdrawn":
         return "✓ no vote was taken"
     if outcome.receipt is None:
         if outcome.ok:
@@ -217,7 +222,7 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
         return f"already done under this reference, in {block}"
     if outcome.ok and outcome.receipt.code == E_DUP:
         return f"already paid under this reference, says {block}"
-    if outcome.ok and outcome.seat in ("taken", "lost"):  # which took effect some blocks later
+    if outcome.ok and outcome.seat in ("taken", "lost"):  # The change took effect in a later block.
         return f"✓ ordered in {block}"
     if outcome.ok:
         return f"✓ final in {block}"

@@ -2,6 +2,8 @@
 
 An *item* is a payment, a trade or another transaction. It is *under way* once its planned time has
 come, *held* if it has waited longer than is normal, and *overdue* if it has missed its deadline.
+The ``Scene`` has all the data for one frame. A ``Row`` is a line on the screen, whereas
+``item.rows`` are the item's settlements. A *note* is the text at the end of an item's line.
 """
 
 from __future__ import annotations
@@ -32,15 +34,16 @@ WIDE: Final = 120
 
 
 def due(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the overdue items, the waiting ones and those just due, each by size; then the next."""
+    """Draws the overdue, held and under-way items, each group by size, and then the upcoming
+    ones."""
     market = scene.market
     items = market.held + market.under_way
     entries = [_held(scene, item, width) for item in items[:height]]
     if overdue_height(scene, width, height) > height:
-        # A cut note is better than a hidden item.
+        # Space is short, so truncate long notes instead of wrapping them, to show more items.
         entries = [_held(scene, item, None) for item in items[:height]]
     rows = _with_rest(entries, items, height, partial(_more_held, scene))
-    # The reading of the market may be older than the clock of this frame.
+    # ``market`` may have been read before this frame's time, so drop items whose time has come.
     ahead = [
         item
         for item in market.upcoming
@@ -105,7 +108,8 @@ def _deadline(scene: Scene, item: Item) -> str:
 
 
 def activity(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the latest transactions; if the recent ones don't fit, the largest of those."""
+    """Draws the latest transactions. If the recent ones don't all fit, draws the largest of
+    them."""
     market = scene.market
     time_width = max(
         (len(short_time(scene, item.ended_us or 0)) for item in market.ended[:height]), default=0
@@ -117,7 +121,7 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
 
     recent = [item for item in market.ended if (item.ended_us or 0) >= market.recent_us]
     if scene.info.is_short:
-        recent = []  # at real speed, the user can follow every transaction
+        recent = []  # In a short run, the user can follow every transaction, so keep their order.
     rows = [entry(item) for item in market.ended[:height]]
     if len(recent) <= height and sum(map(len, rows[: len(recent)])) <= height:
         return [line for lines in rows for line in lines] or [row(span(" nothing yet", "dim"))]
@@ -141,7 +145,8 @@ def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) 
 def _with_rest(
     entries: list[list[Row]], items: list[Item], height: int, count: Callable[[list[Item]], str]
 ) -> list[Row]:
-    """As many of the first items' entries as fit, and a row that counts the other items."""
+    """Returns as many ``entries`` (the rows of each item) as fit into ``height``. If items remain,
+    a last row sums them up in the words of ``count``."""
     rows: list[Row] = []
     for number, entry in enumerate(entries):
         # Unless this is the last item, one row must remain for the count of the others.
@@ -170,7 +175,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
     rows = []
     for client in clients:
         party, is_selected = market.parties[client], client == scene.party
-        # The name gets what two amounts and their labels leave, from 10 to 30 cells.
+        # The name gets the width left by two amounts and 26 cells of labels, within 10 to 30 cells.
         name = cells(market.name(party.id), min(30, max(10, width - 2 * AMOUNT - 26)))
         to_pay = amounts.in_assets(market.money, {currency: party.to_pay})
         credit = ""

@@ -28,7 +28,7 @@ from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}
-"""The states of a licence whose names don't say what they mean."""
+"""Display texts for the licence states whose own names would be unclear."""
 MIN_LABEL_CELLS: Final = 10
 
 
@@ -97,7 +97,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
     if scene.fork:
         title += f" on branch {scene.fork.measured[0]}"
     if scene.margin.halted and register.programme.height < scene.model.height:
-        title += f" after block {register.programme.height:,}"  # no running validator has more
+        title += f" after block {register.programme.height:,}"  # the last that a running node has
     table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
     table += [figures_of(scene, name, tokens) for name, tokens in register.groups.items()]
     head, *lines = _aligned(table, width)
@@ -110,7 +110,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
         *limits(scene, width),
         *licences(scene, width),
     ]
-    # The title and the headings take two rows. Say that rows are hidden only if tokens are.
+    # Mention hidden rows only if rows of tokens are among them. Title and headings take two rows.
     if 1 < height < 2 + len(alerts) + len(lines):
         hidden = len(rows) - height + 1
         rows[height - 1] = row(span(f" {hidden} more rows need a taller window", "dim"))
@@ -149,7 +149,8 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
 
 
 def holdings(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws each party's cash and tokens: troubled parties first, and then the holders."""
+    """Draws each party's cash and tokens. Parties that are absent or have payments waiting come
+    first, and then those that hold tokens."""
     register, currency = scene.register, scene.market.currency
     troubles = {}
     for party in scene.market.parties.values():

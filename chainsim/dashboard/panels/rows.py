@@ -132,16 +132,17 @@ class Painter:
         self._system: Final = COLOR_SYSTEMS.get(color or "", ColorSystem.STANDARD)
         self._styles: Final[dict[str, Style]] = {}
         for name, definition in definitions.items():
-            # rich shares parsed styles, and each keeps the codes of the first system that uses it.
+            # Copy it, because rich caches parsed styles, and a style keeps the escape codes of the
+            # first colour system that renders it.
             style = Style.parse(f"{definitions['']} {definition}").copy()
             self._styles[name] = style if color else style.without_color
         self._unicode = unicode
         self.paint = lru_cache(maxsize=4096)(self._paint)
 
-    def _paint(self, one: Row, width: int) -> str:
+    def _paint(self, line: Row, width: int) -> str:
         """A row as text with escape sequences, exactly ``width`` cells wide."""
         parts = []
-        for words, style in spread(tuple((one_line(text), name) for text, name in one), (), width):
+        for words, style in spread(tuple((one_line(text), name) for text, name in line), (), width):
             text = words if self._unicode else _in_ascii(words)
             parts.append(self._styles[style].render(text, color_system=self._system))
         return "".join(parts)

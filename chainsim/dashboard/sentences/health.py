@@ -35,15 +35,15 @@ class Detail(Enum):
     """Validators are named, with the time at which their trouble began."""
     NAMES = auto()
     COUNTS = auto()
-    """Several validators are counted, and a single one is named. Only their rows say how they are
-    impaired."""
+    """Several validators are counted, and a single one is named. The kind of an impairment is left
+    out."""
     NUMBERS = auto()
     """Like ``COUNTS``, but with bare numbers if there are several states: "2 are down"."""
 
 
 def causes(scene: Scene) -> Iterator[str]:
-    """Yields ever shorter wordings of the cause. Names give way to counts, and at last the later
-    clauses are only counted."""
+    """Yields ever shorter wordings of the reason for the network's health. First, counts replace
+    names; finally, the later clauses are replaced by their number."""
     if scene.fork:
         yield from _fork(scene, scene.fork)
         return
@@ -119,13 +119,14 @@ def _fork(scene: Scene, fork: Fork) -> Iterator[str]:
 def _validators(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each state of members that are not well, the worst first."""
     sides = scene.margin.sides
-    # A single validator that is apart from a larger group is "cut off", which is no split.
+    # ``sides`` are the connected groups, largest first. One validator apart from a larger group is
+    # described as "cut off", not as a split.
     is_split = len(sides) > 1 and (len(sides[1]) > 1 or len(sides[0]) == 1)
     is_split = is_split and not scene.margin.needs_byzantine
     is_counted = level in (Detail.COUNTS, Detail.NUMBERS)
     groups: dict[str, list[NodeId]] = {}
     for node, (_, _, mark) in sorted(scene.troubles.items(), key=lambda item: -item[1].mark.state):
-        # Without a quorum, no side is "the others" from which the rest would be cut off.
+        # The clause on a split already covers the validators that it separates.
         if not (is_split and mark.is_apart):
             state = state_words(scene, node, mark)
             if is_counted and mark.state in (LaneState.IMPAIRED, LaneState.ALL_IMPAIRED):

@@ -1,11 +1,13 @@
-"""The journal of a sweep: a header and one line for each finished chunk, append-only.
+"""The journal of a sweep: a file of its finished work, from which it can be resumed.
 
 A sweep (``chainsim explore``) runs one *base* scenario under many seeds, in *chunks* of consecutive
-seeds. With ``--resume``, it skips the chunks that its journal has.
+seeds. The journal has a header, and then one line for each finished chunk. With ``--resume``, the
+sweep skips the chunks in its journal. Without it, the sweep runs them again, and clears the journal
+only if a new result contradicts a saved one.
 
-Without ``--resume``, it uses no saved result, but keeps them until a new one contradicts them. When
-a resumed sweep drops the saved results, their failures move into the new header. So a failure stays
-in the journal until a later line has judged its seed again.
+A resumed sweep may have to discard the saved results, for example because the user's code changed.
+It then copies their failures into the new header, so that a failure is never forgotten until its
+seed has been run again.
 """
 
 from __future__ import annotations
@@ -34,9 +36,9 @@ from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
 FORMAT: Final = 2
-"""The version of a line. Version 1 holds at most four failures and counts misses of
-``expect.within`` among them, so its chunks with failures are run again. So are its chunks of one
-seed, which lack the digest of the run."""
+"""The format version of a line. A chunk of version 1 is run again if it has failures, because that
+version stored at most four, and counted a missed ``expect.within`` as one. It is also run again if
+it has a single seed, because it lacks that run's digest."""
 _HASHED_NAMES: Final = {
     "min_faults": "least",
     "max_faults": "most",
@@ -69,12 +71,13 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     hash_seed: int | None = None
     """The fixed ``PYTHONHASHSEED`` on which the results may depend."""
     failures: tuple[Outcome, ...] = ()
-    """The failures of dropped results, which are still to be judged again."""
+    """The failures from discarded results whose seeds have yet to be run again."""
 
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
-    # Released journals were hashed without the schema, so the header has it.
+    # Earlier releases hashed the text without the schema (the version of the scenario format). To
+    # keep their digests, it is fixed at 1 here, and the real one goes into the header.
     text = resolved_toml(replace(base, explore=None, schema=1, warnings=None))
     return text.replace("\nper_usd = 0\n", "\n")  # once loaded, that is the same as no rate
 
@@ -83,7 +86,7 @@ def hashed(model: FaultModel) -> dict[str, object]:
     """Convert a fault model to the dict that is hashed to identify a sweep's journal. It uses the
     field names of release 0.1.0 and omits unset fields, so that old journals still match."""
     values = msgspec.structs.asdict(model)
-    del values["policies"]  # they are no faults, and stored journals were hashed without them
+    del values["policies"]  # These are not faults, and old journals were hashed without them.
     return {
         _HASHED_NAMES.get(name, name): value for name, value in values.items() if value is not None
     }
@@ -103,13 +106,15 @@ def job_digest(job: Job) -> str:
         parts.append("fail-late")
     if job.goal:
         parts += (job.goal, job.origin)
-        if is_long(job.base):  # the figures in journals up to 0.10.0 are those of other attacks
+        # Releases up to 0.10.0 drew other attacks for long scenarios, so don't match their
+        # journals.
+        if is_long(job.base):
             parts.append("around the business")
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
 
 class Journal:
-    """An append-only file of finished batches of seeds, for resuming. Raises ``WrongJournal``."""
+    """An append-only file of finished chunks, for resuming a sweep. Raises ``WrongJournal``."""
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
@@ -126,7 +131,8 @@ class Journal:
         )
         self.is_new: Final = not self.path.exists()
         self.changed: Literal["", "program", "schema", "hash-seed"] = ""
-        """What has changed since the journal was begun, so that no saved result is used."""
+        """The reason why the saved results can't be used: the user's code, the scenario's schema or
+        the hash seed has changed since the journal was begun. Empty if nothing has."""
         self.version = __version__
         """The version of chainsim that began the journal."""
         self._job: Final = job
@@ -148,7 +154,7 @@ class Journal:
             raise WrongJournal(f"can't use {self.path}: {error.strerror}") from error
 
     def done(self, first: int, count: int) -> Chunk | None:
-        """The saved result of the batch of ``count`` seeds from ``first``, if any."""
+        """The saved result of the chunk of ``count`` seeds from ``first``, if any."""
         return self._done.get((first, count)) if self._resumes else None
 
     def failures(self, first: int, last: int) -> tuple[Outcome, ...]:
@@ -157,12 +163,13 @@ class Journal:
         return tuple(self._failures[seed] for seed in seeds)
 
     def has_results(self, first: int, last: int) -> bool:
-        """Whether a sweep of the seeds ``first`` to ``last - 1`` uses any saved result: that of a
-        single seed, or of a batch with the same bounds as one of its own."""
+        """Whether a sweep of the seeds ``first`` to ``last - 1`` can use any saved result. It can
+        use that of a single seed, or of a chunk with exactly the bounds of one of its own
+        chunks."""
         for start, count in self._done if self._resumes else ():
             boundary = start - start % CHUNK
-            batch = max(first, boundary), min(last, boundary + CHUNK)
-            if (start, start + count) == batch or (count == 1 and first <= start < last):
+            bounds = max(first, boundary), min(last, boundary + CHUNK)
+            if (start, start + count) == bounds or (count == 1 and first <= start < last):
                 return True
         return False
 
@@ -172,8 +179,8 @@ class Journal:
         if saved := self._done.get((chunk.first, count)):
             if (saved.digest, saved.failing) == (chunk.digest, chunk.failing):
                 return
-            self._clear()  # code has changed that the header doesn't cover
-        elif any(map(self._has_passed, chunk.failing)):  # likewise, in a chunk of another size
+            self._clear()  # The result differs, so code has changed that no digest covers.
+        elif any(map(self._has_passed, chunk.failing)):  # It contradicts a chunk of another size.
             self._clear()
         self._file.append(Line(count=count, chunk=chunk, format=FORMAT, version=__version__))
 
@@ -208,7 +215,7 @@ class Journal:
             return False
         if saved.code:
             return saved.code == self.code
-        return saved.program in ("", self._header.program)  # an earlier release recorded no more
+        return saved.program in ("", self._header.program)  # Older journals have no ``code``.
 
     def _read(self, header: Header | None) -> None:
         """Load the saved chunks and failures, as far as they are still valid for this sweep."""
@@ -230,14 +237,16 @@ class Journal:
             version = line.version or header.version
             chunk = line.chunk if version == __version__ else self._of_release(line.chunk, version)
             self._note_failures(chunk, version)
-            # A failure of the user's code may have been fixed in a file that no digest covers.
+            # With a user's code, failures are always run again: the bug may have been fixed in a
+            # file that the digest doesn't cover.
             if self.changed or (self.code and chunk.failures):
                 continue
             if line.format == FORMAT or (line.count > 1 and not chunk.failures):
                 self._done[chunk.first, line.count] = chunk
 
     def _of_release(self, chunk: Chunk, version: str) -> Chunk:
-        """Mark the failures in a chunk of another release, and add the scenarios that it saved."""
+        """Prepare a chunk that another release of chainsim wrote: tag each failure with that
+        ``version``, and attach the failing scenario that it saved."""
         runs = self.path.parent.parent
         failures = []
         for failure in chunk.outcomes:
@@ -259,11 +268,15 @@ class Line(msgspec.Struct, frozen=True):
 
 
 def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
-    """Return ``job`` as the sweep to resume ran it: perhaps without its optional checks, or with
-    the sizes of an earlier release. The flags say which of the two the user has left open."""
+    """Return the variant of ``job`` that has a journal to resume, or else ``job`` itself.
+
+    The sweep may have been begun without the optional checks, or with the committee sizes that an
+    earlier release chose. ``any_checks`` and ``any_sizes`` permit these variants; they are False if
+    the user has specified the checks or the sizes.
+    """
     former = replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
-    # Some shipped scenarios lacked ``expect.beside`` (what a run is compared with) up to 0.7.0.
-    # Only a search for a goal reads it.
+    # Up to 0.7.0, some built-in scenarios lacked ``expect.beside``, so also try without it. That is
+    # safe unless the job has a goal (``--worst``), the only case in which the setting is used.
     expect = replace(job.base.expect, beside=None)
     uncompared = job.base if job.goal else replace(job.base, expect=expect)
     candidates = (

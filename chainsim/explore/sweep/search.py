@@ -1,21 +1,20 @@
-"""The search of ``explore --worst``: tries each method of attack, then varies the worst attacks.
+"""The search of ``explore --worst``, for the attack that most worsens a metric of a scenario.
 
-It keeps the worst attack of each combination of methods, so that one strong method doesn't crowd
-out the others (after Mouret and Clune's MAP-Elites, 2015). A seed's attack depends only on the
-results of seeds at least ``LAG`` before it, so a search is the same with any number of jobs.
+An *attack* is up to four faults on the attackers' own machines and links. A *method* is a Byzantine
+behaviour or a kind of fault. The scenario first runs without an attack (the *baseline*), and then
+once per seed. A seed chooses only the attack; every run uses the scenario's own ``seed``.
 
-``--worst`` runs the scenario once as it is (the *baseline*), and then once for each seed with an
-attack. An attack has up to four faults, and touches only the attackers' own machines and links.
-Seeds choose only the attacks; every run has the scenario's own ``seed``.
+The search tries each method once, and then mostly varies the worst attacks so far. It keeps the
+worst attack for each combination of methods, so that one strong method doesn't crowd out the others
+(after Mouret and Clune's MAP-Elites, 2015). A run that violates a checked property is reported as a
+failure, and is not ranked. The search also keeps the attack that lets the most value *escape*, that
+is, settle although an authority's order, such as a freeze, would have stopped it in the baseline.
 
-A *method* is a Byzantine behaviour or a kind of fault. A run that violates a property is reported
-as a failure, and is not ranked. Shrinking simplifies an attack while it keeps 99 % of its harm.
-Value *escapes* if it settles although an authority's order, such as a freeze, would have stopped it
-without the attack. Chances are in parts per million (ppm).
+Seeds run in parallel. A seed's attack depends only on the results of seeds at least ``LAG`` before
+it, so the search gives the same result with any number of processes.
 
-In a scenario of over an hour, attacks pause between the planned transactions
-(``generate/strategies/business.py``), and each run has a budget of events
-(``sweep/attack_run.py``). So the search misses harm that builds up over idle hours.
+To keep runs fast in a scenario of over an hour, attacks pause between the planned transactions, and
+each run has a budget of events. So the search misses harm that builds up over idle hours.
 """
 
 from __future__ import annotations
@@ -41,11 +40,13 @@ from scenarios.support.rng import PPM, Stream
 LAG: Final = 8
 """The number of seeds that can be in progress at once."""
 FRESH: Final = 250_000
-"""The chance (ppm) that a seed draws a new attack, once each method has been tried."""
+"""The chance, in parts per million (ppm), that a seed draws a new attack rather than varying
+one."""
 AIMED: Final = 500_000
-"""The chance (ppm) that a new attack on money is censorship of a planned step."""
+"""The chance (ppm) that a new attack censors a planned transaction, if the metric is about
+money."""
 NEXT_WORST: Final = 500_000
-"""The chance (ppm) that an attack is passed over for the next worst, when one is picked to vary."""
+"""The chance (ppm) of skipping each attack, worst first, when one is picked to be varied."""
 KEPT_PERCENT: Final = 99
 """A simpler attack replaces another if it does this much of its harm."""
 TRIES: Final = 8
@@ -56,7 +57,8 @@ SPARE_EVENTS: Final = 20_000
 
 
 class Trial(NamedTuple):
-    """An attack and its result: it worsened the metric by ``harm``, in the metric's unit."""
+    """An attack, its measured ``effect``, and the ``harm``: how much worse the metric was than in
+    the baseline, in the metric's unit."""
 
     attack: Attack
     effect: Effect
@@ -91,36 +93,38 @@ class Search:
         self.job = job
         """The job for the seeds, with its budget of events."""
         self.failures: Final[list[Outcome]] = []
-        """The failing runs besides those of seeds: the base, and steps of shrinking."""
+        """The failed runs that belong to no seed: the baseline, and runs that simplify an
+        attack."""
         self.baseline = Effect()
-        with suppress(Abandoned):  # then no time is left for any attack
+        with suppress(Abandoned):  # Time ran out, so no attack will be run either.
             baseline_run = MeteredRun(job, job.base.seed, job.base)
-            self.baseline = self._noted(baseline_run.outcome).effect or Effect()
-            if self.attacks.business:
+            self.baseline = self._note_failure(baseline_run.outcome).effect or Effect()
+            if self.attacks.business:  # a long scenario
                 self.job = replace(job, max_events=MAX_GROWTH * baseline_run.events + SPARE_EVENTS)
         self.over_budget: Final[list[Trial]] = []
         """The seeds' runs that exceeded the budget."""
         self.tried: Final[set[str]] = set()
         """The methods of all finished runs."""
         self.unknown = 0
-        """The number of runs in which the figure is unknown."""
+        """The number of runs in which the metric could not be measured."""
         leader_order = cast_of(job.base).leaders
-        place = (
+        start = (
             leader_order.index(self.baseline.leader) if self.baseline.leader in leader_order else 0
         )
-        self._leaders: Final = self.attacks.team(leader_order[place:])
+        self._leaders: Final = self.attacks.team(leader_order[start:])
         """The attackers: the leader and its successors, unless the user named others."""
         self._untried: Final = list(self.attacks.methods)
         Stream(job.origin, "explore/worst/order").shuffle(self._untried)
         is_aimed = self.goal.is_money and CENSOR in self.attacks.methods
         self._censorship: Final = Censorship(job.base) if is_aimed else None
-        self._openings: Final = (
+        self._first_faults: Final = (
             self._censorship.openings(self._leaders[0]) if self._censorship else []
         )
-        """The untried faults that censor chosen transactions; they precede all other attacks."""
+        """Faults that censor chosen transactions. They are tried before all other attacks."""
         if CENSOR in self.attacks.methods:
+            # Whatever the metric, begin by censoring authorities' orders, so that value may escape.
             first = (self._censorship or Censorship(job.base)).of_authorities(self._leaders[0])
-            self._openings[:] = dict.fromkeys((*first, *self._openings))
+            self._first_faults[:] = dict.fromkeys((*first, *self._first_faults))
         self.escape: Trial | None = None
         """The attack that lets the most value escape, whatever it does to the metric."""
         self._proposed: Final[dict[int, Attack]] = {}
@@ -128,15 +132,15 @@ class Search:
         self._next = job.origin
         """The first seed whose result hasn't been learnt yet."""
         self._recent: Final[deque[tuple[int, Trial]]] = deque()
-        """The results that proposals may not use yet, with their seeds."""
+        """(seed, result) for the results that are too recent to influence a proposal (``LAG``)."""
         self._worst: Final[dict[frozenset[str], Trial]] = {}
         """The most harmful trial for each combination of methods."""
 
     def run(self, scenario: Scenario) -> Outcome:
         """Run a scenario in this process, with the same checks as the sweep's seeds."""
-        return self._noted(run_attack(self.job, scenario.seed, scenario))
+        return self._note_failure(run_attack(self.job, scenario.seed, scenario))
 
-    def _noted(self, outcome: Outcome) -> Outcome:
+    def _note_failure(self, outcome: Outcome) -> Outcome:
         """Add the outcome to ``failures`` if it is one, and return it."""
         if (failure := self.job.counted(outcome)).found:
             self.failures.append(failure)
@@ -149,10 +153,10 @@ class Search:
     def propose(self, seed: int) -> Scenario:
         """Return the base scenario with the attack chosen for ``seed``."""
         stream, ranked = Stream(seed, "explore/worst"), self.ranked(seed - LAG)
-        is_fresh = bool(self._openings or self._untried) or not ranked or stream.chance(FRESH)
+        is_fresh = bool(self._first_faults or self._untried) or not ranked or stream.chance(FRESH)
         attack = Attack((), ())
         for _ in range(TRIES):
-            drawn = self._fresh(stream) if is_fresh else self._varied(ranked, stream)
+            drawn = self._new_attack(stream) if is_fresh else self._varied_attack(ranked, stream)
             attack = self.attacks.admit(drawn)
             if attack.faults and attack not in self._known:
                 break
@@ -160,11 +164,11 @@ class Search:
         self._proposed[seed] = attack
         return self.attacks.scenario(attack)
 
-    def _fresh(self, stream: Stream) -> Attack:
+    def _new_attack(self, stream: Stream) -> Attack:
         """Generate a new attack. Each method is first tried by the leader, which can harm most."""
         attacks = self.attacks
-        if self._openings:
-            return Attack(self._leaders, (self._openings.pop(0),))
+        if self._first_faults:
+            return Attack(self._leaders, (self._first_faults.pop(0),))
         if self._untried:
             return attacks.fresh(self._untried.pop(), self._leaders, stream, plain=True)
         if self._censorship and stream.chance(AIMED):
@@ -173,7 +177,7 @@ class Search:
         team = self._leaders if stream.chance(PPM // 2) else attacks.team((other,))
         return attacks.fresh(stream.pick(attacks.methods), team, stream, plain=False)
 
-    def _varied(self, ranked: list[Trial], stream: Stream) -> Attack:
+    def _varied_attack(self, ranked: list[Trial], stream: Stream) -> Attack:
         """Derive an attack from two earlier ones, which are picked with a bias to the worst."""
 
         def picked() -> Attack:
@@ -188,6 +192,7 @@ class Search:
         attack, self._next = self._proposed.pop(seed), seed + 1
         self.tried.update(attack.methods)
         if effect and effect.over_budget:
+            # Remember the idle gaps in which a request waited, so the attack could have gone on.
             unfinished = Effect(bridged_us=effect.bridged_us + effect.unbridged_us)
             self.over_budget.append(Trial(attack, unfinished, harm=0))
         elif effect and self.goal.badness(effect) is None:
@@ -200,11 +205,12 @@ class Search:
                 self.escape = Trial(attack, effect, harm=0)
 
     def _is_exposed(self, attack: Attack, effect: Effect) -> bool:
-        """Whether an attack left evidence that the goal forbids."""
+        """Whether an attacker was proven guilty, although the goal is an attack without
+        evidence."""
         return self.goal.no_evidence and not set(effect.culprits).isdisjoint(attack.attackers)
 
     def trial(self, attack: Attack, effect: Effect | None) -> Trial | None:
-        """Compute an attack's harm; None if it did none, or left evidence that the goal forbids."""
+        """Compute an attack's harm; None if it did no harm, or if it ``_is_exposed``."""
         if effect is None or (badness := self.goal.badness(effect)) is None:
             return None
         if self._is_exposed(attack, effect):

@@ -2,8 +2,9 @@
 
 A candidate first follows the chain as an observer, without a vote. Its *seat* in the validator set
 counts towards the quorum at once, so a node that can't use it may stop the network. Each validator
-therefore measures its observers' lag, and states it in its handshakes (``gate``). No message is
-needed that an earlier release would refuse.
+therefore measures its observers' lag, and reports it in the handshake that opens each connection.
+A client's ``Gate`` collects these reports. Using the handshake avoids a new message type, which
+nodes of an earlier release would refuse.
 
 If no quorum reports a new node as current, ``chainsim submit`` warns, and waits five seconds for
 Ctrl-C before it asks for the seat. ``chainsim.Party`` doesn't warn.
@@ -26,8 +27,9 @@ from nodes.ledger.transactions import ValidatorUpdate, decode
 from nodes.validator import Validator
 
 LAG_INTERVALS: Final = 3
-"""An observer is current if it has the blocks from this many status intervals ago. It asks for
-blocks once in each interval, and states their arrival in the next."""
+"""An observer is *current* if it has all blocks that the validator had this many status intervals
+ago. Some lag is normal: an observer asks for blocks in one interval, and reports them in the
+next."""
 ASK_S: Final = 5.0
 """Time to wait for the validators' handshakes before a warning."""
 
@@ -90,7 +92,8 @@ def _warning(gate: Gate, update: ValidatorUpdate) -> str:
     committee, name = gate.committee, printable(update.validator)
     if update.validator in committee:  # the ledger refuses a second seat
         return ""
-    # Each doubt is the start of a phrase that the ids of the doubting validators complete.
+    # Reason -> the validators that don't confirm the node. Their ids complete the phrase, as in
+    # "no answer came from v1, v2".
     doubts: dict[str, list[NodeId]] = {}
     unknown = 0
     for id_ in committee.ids:

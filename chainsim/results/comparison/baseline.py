@@ -1,9 +1,12 @@
 """Matches each settlement of a run with its *twin*, the same settlement in the run without faults.
 
 The run without faults is the *baseline*. A ``Movement`` is a payment, trade, coupon or the like,
-and has one row for each account in its ``amounts``. Where a row is late, failed or unlike its twin,
-``Join`` attaches a ``Comparison``: what the faults did to it, the value harmed, and the cause. A
-*void* row did not settle, but counts as no failure.
+and has one *row* for each account in its ``amounts``. Where a row is late, failed or unlike its
+twin, ``Join`` attaches a ``Comparison``: the effect of the faults, the value harmed, and the cause.
+
+The effect is "lost" (the row settles only without faults), "extra" (only with them), "changed"
+(other amounts), "late" or "delayed" (later, but within its deadline). A *void* row did not settle,
+but counts as no failure, for example because the scenario expects its refusal.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ class Join:
     def __init__(
         self, table: SettlementTable, baseline: SettlementTable, causes: Causes | None
     ) -> None:
-        """Without ``causes``, only the table is joined, and it explains nothing."""
+        """If ``causes`` is None, the rows are compared, but no difference gets a cause."""
         # An account that only the run without faults has opened still belongs to its owner.
         table = replace(table, accounts={**baseline.accounts, **table.accounts})
         self._causes: Final = causes
@@ -59,9 +62,12 @@ class Join:
         twins = dict(_keyed(baseline))
         matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
         matches = list(self._across_accounts(matches, twins))
-        shares, positions, rows = harms(matches, twins.values()), count(), []
+        # For each match, by position: the share of its failure or lateness that the faults caused.
+        shares = harms(matches, twins.values())
+        positions, rows = count(), []
         for row in table.rows:
             position_by_account = {account: next(positions) for account in row.amounts}
+            # A void row is a failure after all if the faults are to blame for it.
             is_unexcused = row.is_void and any(map(shares.get, position_by_account.values()))
             shown = _as_failure(row) if is_unexcused else row
             comparisons = {
@@ -80,9 +86,11 @@ class Join:
     def _across_accounts(
         self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
     ) -> Iterator[Match]:
-        """Yields the matches, completing those of coupons and redemptions that were paid to another
-        account of the same holder, as after a delayed change of custodian. Removes the twins that
-        it uses from ``unmatched``."""
+        """Yields the matches, and finds twins for coupons and redemptions that still lack one.
+
+        If the faults delayed a change of custodian, the two runs pay the same holder in different
+        accounts. The twins that are found this way are removed from ``unmatched``.
+        """
         income = {
             (business_of(row, 0), self._owner(account)): key
             for key, (row, account) in unmatched.items()
@@ -115,6 +123,7 @@ class Join:
                 comparison, outcome=twin.outcome, value=value, settled_us=twin.settled_us
             )
             order = twin.blocked_by.get(account)
+            # The row escaped an authority's order, such as a freeze, that blocked its twin.
             if effect == "extra" and order and not self._met_same_limits(row, twin, order):
                 comparison = replace(comparison, escaped=order)
         if share:
@@ -125,21 +134,26 @@ class Join:
             if self._causes and (effect or share)
             else None
         )
+        # The row missed its deadline for one reason, but an absent party may explain its full
+        # delay.
         if self._causes and cause and cause.kind != "absent" and row.outcome == "late":
             cause_of_whole_delay = self._causes.of_delay(row.plan.step)
             if cause_of_whole_delay and cause_of_whole_delay.kind == "absent":
                 comparison = replace(comparison, prolonged_by=cause_of_whole_delay)
+        # A row that has a cause of its own keeps it; the comparison only explains its delay.
         if cause and row.cause and not cause.move and row.settled_us is not None:
             cause = replace(row.cause, delay=UNSET if cause.kind == "unknown" else cause)
         return replace(comparison, cause=cause)
 
     def _met_same_limits(self, row: Movement, twin: Movement, order: AuthorityOrder) -> bool:
-        """Whether a row settled under the same limits on holders that stopped its twin. If so, it
-        merely found room under the limit, and did not escape the authority's ``order``."""
+        """Whether ``order`` is a limit on a series' holders that applied equally to a row and to
+        its blocked twin. The row then did not escape the order; it merely fitted under the
+        limit."""
         if order.type != "SERIES_RESTRICT":
             return False
         series, stopped_us = order.reference, twin.ended_us or twin.plan.at_us or NEVER_US
-        # Within a block, the order came before the twin, and is taken to have come after the row.
+        # Compare how many changes of the limits preceded each. A change in the same block counts as
+        # before the twin, which it blocked, and as after the row.
         actual = bisect_left(self._restrictions_us.get(series, ()), row.settled_us or 0)
         return actual == bisect_right(self._baseline_restrictions_us[series], stopped_us)
 
@@ -161,6 +175,7 @@ class Join:
         return "delayed" if delay_us > self._tolerance_us else None
 
     def _gains(self, legs: Iterable[Leg]) -> Counter[Holding]:
+        """The net amount of each asset that each party receives from ``legs``."""
         net = Counter[Holding]()
         for leg in legs:
             for account, sign in ((leg.source, -1), (leg.target, 1)):
@@ -169,8 +184,10 @@ class Join:
         return net
 
     def _cause(self, row: Movement, account: str, effect: Effect | None, is_harm: bool) -> Cause:
-        """The cause of a row's delay, if that is what the faults did to it. Otherwise the cause of
-        a change to its steps, or else to one of its balances."""
+        """The root cause of the ``effect`` on a row. For a late or delayed row, that is the cause
+        of the delay. Otherwise the first known one counts: why an auction left bonds unsold, why
+        the row's transactions had another result, why its balances differed, or why it was
+        delayed."""
         causes, (origin, step) = self._causes, (row.plan.origin, row.plan.step)
         assert causes is not None
         delay = causes.of_delay(step, row.due.at_us if row.outcome == "late" else None)
@@ -190,7 +207,8 @@ class Join:
         )
 
     def _missing(self, twin: Movement, account: str) -> Movement:
-        """A void row for one that settled without faults, such as the coupon of an unsold bond."""
+        """Makes a void row for a twin that has no counterpart in this run, such as the coupon of a
+        bond that the faults left unsold."""
         row = replace(
             twin,
             amounts={account: twin.amounts[account]},

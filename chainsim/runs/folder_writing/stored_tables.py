@@ -1,7 +1,8 @@
 """Flattens a run's measurements into table rows, for ``chain.sqlite``, the exports and the API.
 
-Rows are plain tuples, so the order of their values must match the columns of their table. A *batch*
-is one movement of value, which may concern many accounts, as a coupon payment does.
+Rows are plain tuples, so the order of their values must match the columns of their table; starred
+tuples only group related columns. A *batch* here is not a block of requests, but one ``Movement``
+of value, which may concern many accounts, as a coupon payment does.
 
 A column that ends in ``_at`` is filled by a ``Stamp``. It has the local date and time in a
 deployment or a run with 24-hour days, the business date if days are shortened, and is empty
@@ -49,6 +50,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
         for row, durations_us in requests.parts(client_rows)
     }
     clock = tables.settlements.clock
+    # With opening hours, a payment's request also gets columns on whether it met the cut-off.
     payments = {
         (batch.plan.origin.client, batch.plan.origin.ticket): batch
         for batch in (tables.settlements.rows if clock.hours else ())
@@ -102,12 +104,10 @@ def service_rows(service: Service, stamp: Stamp) -> Iterator[Row]:
 
 def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each movement of value, with one for each holder of a payment."""
-    stamp = lru_cache(maxsize=64)(stamp)  # neighbours share their due time, and often their block
+    stamp = lru_cache(maxsize=64)(stamp)  # consecutive rows often have the same times
     for batch in table.rows:
-        head, step = (
-            (batch.kind, batch.series, batch.reference),
-            batch.plan.origin and batch.plan.origin.plan,
-        )
+        head = batch.kind, batch.series, batch.reference
+        step = batch.plan.origin and batch.plan.origin.plan
         times = batch.plan.at_us, batch.due.at_us, batch.settled_us
         result = (
             batch.outcome,
@@ -165,10 +165,8 @@ def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> I
         head = (batch.kind, batch.series, batch.reference)
         tail = (*due, *end, batch.plan.at_us, batch.delay_us, *stamps)
         for account, amount in batch.amounts.items():
-            quantity, tax = (
-                batch.goods.quantities.get(account, 0),
-                batch.payout.taxes.get(account, 0),
-            )
+            quantity = batch.goods.quantities.get(account, 0)
+            tax = batch.payout.taxes.get(account, 0)
             legs = (amount, batch.currency, quantity)
             yield (
                 *head,

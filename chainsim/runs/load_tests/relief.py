@@ -33,6 +33,7 @@ PROBE_BLOCKS: Final = 10
 MAX_REQUESTS: Final = 10_000
 """The number of requests that all probes of a trial may offer together."""
 MAX_TRIES: Final = 3
+"""The maximum number of candidates that a trial relieves."""
 OVERLOAD: Final = Fraction(3, 2)
 """The minimum factor by which a probe's offered rate exceeds the rate that the run served."""
 MIN_GAIN: Final = Fraction(11, 10)
@@ -78,11 +79,13 @@ def probe_us(scenario: Scenario) -> int:
 def try_reliefs(
     scenario: Scenario, load: ServedLoad, progress: OnProgress
 ) -> tuple[Probed, list[Relief]] | None:
-    """The probe of the unchanged network, and the reliefs that were tried on ``load``. None if two
-    probes would need too many requests, or if the network was not overloaded."""
+    """Run a trial for ``load``. Returns the probe of the unchanged network, and each relief tried.
+    Returns None if two probes would exceed ``MAX_REQUESTS``, or if the network was not
+    overloaded."""
     offer = max(load.offered_per_hour, round(OVERLOAD * (load.served_per_hour or 0)))
     requests_left = MAX_REQUESTS
-    # The rate served was an estimate. If it was too low, a higher offer makes room for a gain.
+    # A relief can show a gain only if the offer is well above what the network serves. The run's
+    # served rate was an estimate, so if the first offer turns out too low, try one higher offer.
     for offered_per_hour in (offer, round(OVERLOAD * offer)):
         overload, since_us = _overload(scenario, load, offered_per_hour)
         requests = max(1, overload.requests_per_hour * overload.length_us // HOUR_US)
@@ -115,7 +118,8 @@ def try_reliefs(
 
 
 def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[SteadyLoad, int]:
-    """The load of a probe, and the time from which it is judged: the last change of a fault."""
+    """The load of a probe at the rate ``per_hour``, and the time from which to measure it: when the
+    original run began to fall behind, or else the load's start."""
     workloads: list[Any] = list(scenario.workload)
     workloads[load.workload] = replace(workloads[load.workload], rate=per_hour, arrivals="even")
     steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
@@ -134,7 +138,7 @@ def _changed(table: Any, steps: Sequence[str | int], value: int) -> Any:
     step, *rest = steps
     if isinstance(step, int):
         return (*table[:step], _changed(table[step], rest, value), *table[step + 1 :])
-    # Only the table of limits can be left out although one of its settings is a candidate.
+    # Of the tables that contain candidates, only the consensus limits can be absent; use defaults.
     inner = getattr(table, step) or ConsensusLimits()
     return replace(table, **{step: _changed(inner, rest, value)})
 

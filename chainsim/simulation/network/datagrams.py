@@ -9,6 +9,8 @@ receiver. ``send_queue`` has the rules for a congested link. Faults are looked u
   message's *identity*: sender, receiver, ``key`` (type, view, sequence and so on), ``occurrence``
   (how often it was sent before) and ``era`` (which changes when those counts are pruned). With one
   shared generator, removing a fault would change the fate of every later message.
+- A ``Target`` is the cached link to one receiver, and a ``Plan`` has those of one broadcast.
+- A ``stage`` fault closes chosen links for a time. Its *gate* holds or drops their messages.
 - The *fast path* computes an arrival time and nothing else. The *slow path* (``_send_one``) also
   handles faults, congestion and tracing. Where both apply they must give the same time, or tracing
   would change the run.
@@ -94,7 +96,8 @@ class Network:
         self._least_us: dict[str, int] = {}
         """The minimum latency, by city of the receiver."""
         self.allows_look_ahead = True
-        """Whether each arrival is known one latency early, so that hosts can use an ``Inbox``."""
+        """Whether every arrival is known at least one latency in advance. Only then can hosts use
+        an ``Inbox``, which processes messages early to save scheduler events."""
         self.on_window_wait: Callable[[NodeId, NodeId, str, int, int], None] | None = None
         """Called with (sender, receiver, message type, since, until) after a TCP window stall."""
 
@@ -125,7 +128,7 @@ class Network:
             return
         era = sender.occurrences.era(key)
         words = self._draws.words(sender.instance, EVERYBODY, key, era, occurrence, plan.width)
-        # Ids order simultaneous events. Each arrival adds its receiver's bits (``packed``).
+        # Ids order simultaneous events. Each copy adds its receiver's index (``packed``) to the id.
         event_id = sender.last_event = sender.last_event + NEXT_EVENT
         # The card counts nanoseconds, since a small message can leave in under a microsecond.
         per_message_ns = message.wire_size * sender.ns_per_kbyte // 1000
@@ -479,7 +482,7 @@ class Network:
     ) -> None:
         """Count a message as lost; ``event_id`` is that of its arrival."""
         self.dropped[type(message), cause] += 1
-        # The checks know when faults are active, but would take a stall from random loss for a bug.
+        # Report random losses, or the liveness check would take a stall that they cause for a bug.
         if cause in ("loss", "overflow"):
             self.count_loss(now_us)
         if cause == "overflow":
@@ -491,7 +494,8 @@ class Network:
         """Tell the checks about a loss that no fault explains."""
         self.lost += 1
         simulated = sum(self.sent.values()) - self.skipped
-        # The liveness check allows time for this share, so pauses of the loss must not lower it.
+        # The liveness check allows extra time according to the share of lost messages. Random loss
+        # is suspended at times so that idle time can be skipped; count those ``spared`` as well.
         hit = self.lost + self.transmission.spared
         self._recorder.detail(Lost(now_us, "", -(-PPM * hit // simulated)))
 

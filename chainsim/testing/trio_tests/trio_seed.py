@@ -44,12 +44,13 @@ _VARIABLES: Final = {
     ),
     "trio._core._thread_cache": ("deliver",),
 }
-"""The local variables that ``thread_calls`` reads, by module. Without one, it would find no call,
-and time would stand still for no visible reason."""
+"""By module, trio's local variables that ``thread_calls`` reads. If trio renamed one, that function
+would find no calls, and simulated time would stand still without any error."""
 
 
 class Timer(NamedTuple):
-    """A sleep or time-out of a task. The tasks of a nursery share the scopes around it."""
+    """A sleep or time-out that applies to a task. A scope around a nursery gives one for each of
+    the nursery's tasks."""
 
     task: trio.lowlevel.Task
     scope: trio.CancelScope
@@ -129,10 +130,12 @@ def has_idle_waiters() -> bool:
 
 
 def thread_calls() -> Iterator[ThreadCall]:
-    """Yields the calls on the threads' stacks, also those that trio hasn't begun or has ended.
+    """Yields each ``trio.from_thread`` call in which a thread is blocked, even if trio has not yet
+    begun to serve it, or has just finished.
 
-    Trio has no public link from a system task to the thread that it serves. The task's context is
-    no such link, because any task or thread may copy, change or replace its context.
+    It inspects the threads' stacks, because trio has no public link from a system task to the
+    thread that it serves. A context variable won't do, since any task or thread may replace its
+    context.
     """
     root: Any = trio.lowlevel.current_root_task()
     # Each system task that serves a thread runs a method of that thread's message to trio.

@@ -1,4 +1,8 @@
-"""Sends false ledger state to validators that are catching up."""
+"""A Byzantine behaviour that sends false ledger state to validators that are catching up.
+
+A lagging validator fetches the state with FETCH-STATE requests, in *pieces* of its Merkle tree. A
+piece holds either (key, value) leaves or the hashes of child nodes.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,7 @@ class BogusState(Rewriter):
     NAME = "bogus-state"
     DEED = "served forged pieces of the ledger"
     OPTIONS = ("chance", "changes")
-    SAMPLING = Sampling(chances_ppm=(ALWAYS,))  # a transfer has few pieces
+    SAMPLING = Sampling(chances_ppm=(ALWAYS,))  # random tests forge every piece, as there are few
     STOPPED_BY = (22,)  # the numbered PBFT rules that defend against it
     CHANGES = (SHAPE,)
     IDLE = "it served no state, or no response was drawn for forgery"
@@ -55,11 +59,12 @@ class BogusState(Rewriter):
             piece = encode(msgspec.structs.replace(header, time_us=header.time_us + 1))
         elif (part := decoded(message.piece, _PIECES)) and (part.leaves or part.children):
             piece = encode(self._changed(part))
-        else:  # the checkpoint's summary, or what another behaviour has garbled
+        else:  # The summary of the checkpoint, or a piece that another behaviour has garbled.
             piece = message.piece + b"\x00"
         return [self.attacker.sign(message, piece=piece, signature=b"")]
 
     def _malformed(self, message: Message) -> Iterable[Message]:
+        """Return the malformed responses to send instead of ``message``; none to leave it as is."""
         attacker = self.attacker
         is_answer = isinstance(message, State | CertifiedBatch)
         if not is_answer or not attacker.draws.chance(attacker.options.chance_ppm):
@@ -75,11 +80,12 @@ class BogusState(Rewriter):
         if not piece.leaves:
             first, *others = piece.children
             return Piece((), piece.bitmap, (first[::-1], *others))
-        place = draws.below(len(piece.leaves))
-        key, value = piece.leaves[place]
+        index = draws.below(len(piece.leaves))
+        key, value = piece.leaves[index]
         more = _one_more(decoded(value, _VALUES))
+        # A leaf without an integer to falsify is dropped instead.
         changed = () if more is None else ((key, encode(more)),)
-        return Piece((*piece.leaves[:place], *changed, *piece.leaves[place + 1 :]))
+        return Piece((*piece.leaves[:index], *changed, *piece.leaves[index + 1 :]))
 
 
 def _one_more(value: Any) -> Any:

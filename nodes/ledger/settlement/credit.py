@@ -5,6 +5,8 @@ pledge has no record of its own: it is the ``pledged`` part of a balance. A draw
 states no amount does as much as possible, which may be nothing, so that a bank can plan it without
 knowing its balances.
 
+Each transaction has a ``Body`` class and a handler. The upper-case attributes of a body, such as
+``TRAITS``, describe its type to planners and reports; ``nodes.ledger.values.bodies`` explains them.
 Names that end in ``_e4`` hold a value times 10,000.
 """
 
@@ -207,7 +209,8 @@ def _pledges(ctx: TxContext, bank: str, currency: str) -> Iterator[_Pledge]:
 
 
 def _release(ctx: TxContext, body: CreditRepay, debt: int) -> None:
-    """Free as much of each pledge in turn as leaves ``debt`` covered."""
+    """Release pledges for as long as the remaining ones cover ``debt``, those in ``body.first``
+    before the others."""
     pledges = {
         (pledge.account, pledge.series.id): pledge
         for pledge in _pledges(ctx, ctx.sender.id, body.currency)
@@ -225,7 +228,7 @@ def _release(ctx: TxContext, body: CreditRepay, debt: int) -> None:
             continue
         spare = pledge.face
         if pledge.value > surplus:
-            # The face value that must stay is rounded up.
+            # Part of this pledge must stay. The double negation rounds that part up.
             spare -= -(-(pledge.value - surplus) * _RATE_SCALE // pledge.rate)
         face = min(spare, limit)
         face -= face % pledge.series.denomination

@@ -1,6 +1,7 @@
 """Finds the years for which the ``holidays`` package knows only some of a calendar's holidays.
 
-The package takes many movable holidays from tables, and omits them in silence where a table ends.
+The package takes many movable holidays from tables of dates. Beyond the end of such a table, it
+silently omits the holiday. This module detects that by looking for yearly holidays that vanish.
 """
 
 from __future__ import annotations
@@ -14,13 +15,14 @@ from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 
 _LAST_DECREED_YEAR: Final = 2027
-"""A holiday that ends by this year was abolished, renamed or decreed for single years. No such
-decision is known further ahead, so a later end means that the package's table ran out."""
+"""A holiday that vanishes by this year may really have been abolished or renamed. No such decision
+is known further ahead, so one that vanishes later must have run out of its table."""
 _FIRST_TABLE_YEAR: Final = 2001
 _LAST_TABLE_YEAR: Final = 2035
 """The first and last year of the package's tables of Hindu holidays."""
 _EVIDENCE_YEARS: Final = 5
-"""A holiday's table has ended if it occurs in this many years in a row, and then in as many not."""
+"""A table counts as ended if its holiday occurs this many years in a row, and is then absent for at
+least as many."""
 
 
 def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> None:
@@ -39,7 +41,7 @@ def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> 
             f"after {year} it lacks {listed(by_last_year[year], 3)}"
             for year in sorted(by_last_year)
         )
-        # A bond's payments reach beyond the run, so this concerns a run of any date.
+        # Warn even if the run ends earlier, because its bonds may have payments in those years.
         summary.caution(f"the calendar covers {span} only in part: {'; '.join(ends)}; {remedy}")
 
     late = [name for name, known in tables.items() if known[0] == _FIRST_TABLE_YEAR]
@@ -50,7 +52,8 @@ def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> 
         lacks = f"before {_FIRST_TABLE_YEAR} it lacks {listed(late, 3)}"
         summary.caution(f"the calendar covers {span} only in part: {lacks}; {remedy}")
 
-    # The ledger refuses such years, unless another calendar makes them look covered.
+    # The ledger refuses to open a year without any holiday, but a second calendar could hide the
+    # gap.
     if uncovered := range(calendar.end_year + 1, years.stop):
         text = f"the calendar has no holidays after {calendar.end_year}; {remedy}"
         days = range(date(uncovered[0], 1, 1).toordinal(), date(uncovered.stop, 1, 1).toordinal())
@@ -61,7 +64,7 @@ def _ended_tables(calendar: Any, covered: range) -> dict[str, list[int]]:
     """The holidays whose tables end, each with its years in ascending order."""
     first = min(covered[0], _LAST_DECREED_YEAR - _EVIDENCE_YEARS)
     last = min(max(covered[-1], _LAST_TABLE_YEAR) + _EVIDENCE_YEARS, calendar.end_year)
-    # Without observance rules, a holiday keeps its name and is listed on weekends too.
+    # ``observed=False`` keeps each holiday on its own date and under one name, even on a weekend.
     with warnings.catch_warnings(action="ignore"):  # only India's calendar warns by itself
         plain = type(calendar)(
             years=range(first, last + 1),

@@ -1,8 +1,8 @@
 """Reads the deadlines in a log of payments: the times at which queued payments expire.
 
-A column is read as the deadline only if an option says so, as in ``meanings = { Cutoff = "deadline"
-}``. A header alone gives only a hint, since a scenario that ignores such a column must keep its
-result.
+A column is read as the deadline only if an option of the scenario says so, for example
+``meanings = { Cutoff = "deadline" }``. A header that merely looks like a deadline gives a hint to
+the user, because reading it unasked would change the results of existing scenarios.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from scenarios.files.summary import Proposal
 
 _HEADER: Final = re.compile(r"deadline|expir|cut ?off|latest|reject time|valid (until|till|to)")
 _MAX_TRANSLATED: Final = 20
-"""The maximum number of unreadable deadlines for which the option ``names`` is suggested."""
+"""The option ``names`` replaces cell texts one by one. It is suggested as the remedy for at most
+this many different unreadable deadlines."""
 
 
 def deadline_of(record: Record, options: Reading) -> CellEntry | None:
@@ -33,10 +34,11 @@ def deadline_of(record: Record, options: Reading) -> CellEntry | None:
 
 
 def question_deadlines(errors: dict[str, FileError], table: Table) -> None:
-    """Raises ``OptionNeeded`` if any deadline was unreadable; ``errors`` has them by the cells'
-    texts.
+    """Raises ``OptionNeeded`` if there are ``errors``, which map unreadable deadlines to the
+    reason.
 
-    The usual advice for unreadable cells, to skip their rows, would lose the payments too.
+    The usual advice for unreadable cells, to skip their rows, would lose the payments too. So this
+    suggests an option that keeps them; that option is printed at the end of the message.
     """
     if not errors:
         return

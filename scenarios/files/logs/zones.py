@@ -46,8 +46,10 @@ def region_of(name: str) -> tzinfo | None:
 
 
 def abbreviated(name: str, market: tzinfo, year: int) -> tzinfo | None:
-    """The zone that one of the market's own abbreviations means: a fixed offset for that of one
-    season, such as PDT, and ``market`` itself for one such as PT. None for any other name."""
+    """Resolves an abbreviation of the market's own zone; None for any other name.
+
+    A seasonal one, such as PDT, gives a fixed offset. A generic one, such as PT, gives ``market``.
+    """
     name = name.casefold()
     return _by_season(market, year).get(name) or _in_cldr(market, year).get(name)
 
@@ -70,7 +72,8 @@ def _by_season(market: tzinfo, year: int) -> dict[str, tzinfo]:
 
 @lru_cache(maxsize=16)
 def _in_cldr(market: tzinfo, year: int) -> dict[str, tzinfo]:
-    """A zone's names in English and in its country's languages, such as COT and MESZ."""
+    """A zone's names in Unicode's locale data (CLDR), in English and in its country's languages,
+    such as COT and MESZ."""
     from babel import Locale
     from babel.dates import get_timezone_name
 
@@ -101,7 +104,7 @@ def is_home_zone(key: str, codes: Codes) -> bool:
 @lru_cache(maxsize=1024)  # the rows of a log share a few days
 def is_out_of_season(name: str, market: tzinfo, day: date) -> bool:
     """Whether ``name`` is an abbreviation of the market's zone that is not in force on ``day``."""
-    if zone_of(name):  # an offset or UTC is never out of season, and needs no further data
+    if zone_of(name):  # A name that we know without the locale data, such as CET or +02:00.
         meant = _by_season(market, day.year).get(name.casefold()) if name.isalpha() else None
     else:
         meant = abbreviated(name, market, day.year)

@@ -1,7 +1,8 @@
 """Finds runs of rows that a table repeats more often than chance explains.
 
-Two overlapping exports that were pasted together give such runs. The readers of logs and balances
-warn of them, because each copy would count again.
+If a user pastes two overlapping exports together, a *run* of consecutive rows appears twice, as in
+A B C D E A B C D E. The readers of logs and balances warn of that, because each copy would be
+counted. A few equal rows are no sign of it, since the same payment can really be made twice.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from scenarios.files.records import Table
 Row = dict[str, Any]
 
 _LONG_RUN: Final = 5
-"""The fewest different rows in a run that is reported; three suffice if they are all the rows."""
+"""The minimum number of distinct rows in a reported run; three suffice if they are the whole
+table."""
 _MAX_CHANCE: Final = 0.001
 """The accepted probability that a table has such a run by coincidence."""
 
@@ -25,15 +27,17 @@ _MAX_CHANCE: Final = 0.001
 def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple[Row, int, int]]:
     """Yield (row, its line, the line of its original) for each copy.
 
-    The copies may be in a block, or sorted among the originals. ``rows`` are the converted records
-    of ``table``, and ``owner`` names a field in which equal rows must agree too.
+    The copies may follow in a block, or be sorted among the originals. ``rows`` are the converted
+    records of ``table``. Two rows are equal if their cells are, and also their converted field
+    ``owner``, such as "account".
     """
     records = table.records
-    # A column of row numbers is disregarded. Any other unread column, such as a date, may tell
-    # standing orders apart.
+    # Ignore a column of row numbers, which differs even in copies. Other unread columns do count: a
+    # date, for example, may be all that distinguishes regular payments.
     serial = next(
         (n for n in table.unread if counts_rows([record.at(n) for record in records])), None
     )
+    # The indexes of each group of equal rows, in order of first appearance.
     equals: dict[object, list[int]] = {}
     for index, record in enumerate(records):
         cells = record.row if serial is None else record.row[:serial] + record.row[serial + 1 :]
@@ -41,12 +45,13 @@ def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple
     sizes = Counter(len(group) for group in equals.values() if len(group) > 1)
     if not sizes:
         return
-    # The usual size of a group of equal rows is taken as the number of times that a run occurs.
+    # The commonest group size is taken as the number of times that the data was pasted. A run is
+    # then a sequence of groups whose sizes are multiples of it.
     [(times, _)] = sizes.most_common(1)
     stretches = groupby(equals.values(), key=lambda group: len(group) % times == 0)
     runs = [list(run) for is_copied, run in stretches if is_copied]
     runs = [run for run in runs if len(run) >= _LONG_RUN or len(run) == len(equals) >= 3]
-    # The rest of the table shows how often its rows are equal by coincidence.
+    # Estimate from the rows outside the runs how likely a row is to be repeated by coincidence.
     in_runs = sum(map(len, runs))
     chance = (sizes.total() - in_runs) / max(1, len(equals) - in_runs)
     for run in runs:

@@ -1,8 +1,8 @@
 """Checks that a fault of a whole city, such as ``node = "city:Lahore"``, hits the intended nodes.
 
 A node or party without a stated city, or with a misspelled one, would be hit or spared by accident.
-From ``schema = 4`` on (``meanings.stated_cities``), a missing city is an error. Older scenarios get
-default cities, with a warning.
+In version 4 and later of the scenario format (``schema = 4``, which sets ``stated_cities``), a
+missing city is an error. Older scenarios get default cities, with a warning.
 """
 
 from __future__ import annotations
@@ -35,11 +35,12 @@ def occupied_cities(scenario: Scenario) -> list[str]:
         placed = [*node_cities(scenario).values(), *party_cities(scenario).values()]
         placed += (party.city for party in newcomers(scenario).parties.values())
         return list(dict.fromkeys(filter(None, placed)))
-    # If all validators are in one city, the user has probably forgotten to place them.
+    # Clients' cities count only if the validators are spread out. If all are in one city, the user
+    # has probably forgotten to place them.
     cities = dict.fromkeys(node.city for node in seats(scenario))
     if len(cities) > 1:
         cities |= dict.fromkeys(client_cities(scenario).values())
-    return list(filter(whole, cities))
+    return list(filter(whole, cities))  # ``whole`` drops the values that failed to parse
 
 
 def missing_cities(scenario: Scenario) -> Iterator[str]:
@@ -49,20 +50,20 @@ def missing_cities(scenario: Scenario) -> Iterator[str]:
     nodes = unplaced_nodes(scenario)
     if nodes:
         yield f"these nodes have no city: {listed(nodes)}; {_NODE_REMEDY}"
-    # A node's party will inherit the city that the node gets.
+    # Don't report a node's party as well: it will inherit the city that the node gets.
     if parties := [party for party in _unplaced_senders(scenario) if party not in nodes]:
         yield f"these active parties have no city: {listed(parties)}; {_party_remedy(scenario)}"
 
 
 def placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report the first fault that selects a city, if it is unknown who is there."""
+    """Report, at the first fault that selects a city, the nodes and parties that have no city."""
     if path := _first_city_fault(scenario):
         for reason in missing_cities(scenario):
             yield ScenarioError(path, f"can't select a city, because {reason}", only_new_runs=True)
 
 
 def city_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield the doubts about who is in a city, if a fault selects one."""
+    """Yield warnings that a fault of a city may hit other nodes than the user expects."""
     if not _first_city_fault(scenario):
         return
     yield from _similar_cities(scenario)
@@ -72,7 +73,7 @@ def city_warnings(scenario: Scenario) -> Iterator[str]:
 
 def _similar_cities(scenario: Scenario) -> Iterator[str]:
     """Warn of cities whose names are so alike that one may be a misspelling of the other."""
-    # Other warnings cover the spellings that have the same key.
+    # Names that differ only in case or the like share a ``city_key``, and have their own warning.
     cities = {city_key(city): city for city in occupied_cities(scenario)}
     pairs = [f"{quoted(one)} and {quoted(other)}" for one, other in similar_pairs(cities.values())]
     if pairs:
@@ -83,7 +84,7 @@ def _similar_cities(scenario: Scenario) -> Iterator[str]:
 
 
 def _assumptions(scenario: Scenario) -> Iterator[str]:
-    """Yield the assumptions on which the faults of cities rest before schema 4."""
+    """Yield a warning for each city that is assumed or ambiguous in a scenario before schema 4."""
     nodes = unplaced_nodes(scenario)
     if nodes:
         yield _assumed(nodes, DEFAULT_NODE_CITY, _NODE_REMEDY)
@@ -121,7 +122,7 @@ def unplaced_nodes(scenario: Scenario) -> list[str]:
 def _unplaced_senders(scenario: Scenario) -> list[str]:
     unplaced = [party for party, city in party_cities(scenario).items() if not city]
     if not unplaced:
-        return []  # Planning a large market takes seconds.
+        return []  # Avoid building the plan, which takes seconds for a large market.
     senders = {*sending_parties(scenario, plan_of(scenario)), *hostile_parties(scenario)}
     return [party for party in unplaced if party in senders]
 
@@ -129,7 +130,7 @@ def _unplaced_senders(scenario: Scenario) -> list[str]:
 def _party_remedy(scenario: Scenario) -> str:
     if any(party.city for party in scenario.genesis.parties):
         return _PARTY_REMEDY
-    # No file has placed a party, so the register may have a column that is not read.
+    # No party has a city, so the file of balances may have a column "City" that is not being read.
     return f'{_PARTY_REMEDY}; if it is filled in, set meanings = {{ City = "city" }}'
 
 

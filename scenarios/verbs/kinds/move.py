@@ -1,20 +1,22 @@
-"""The verb (scenario action) ``move``: takes an investor, or a firm's customers, to a new
-custodian.
+"""Plans the scenario action (*verb*) ``move``, by which investors change their custodian.
 
-Each customer gets a *lane*: a sequence of transactions that waits for no other customer's. A lane
-opens the new account, and then has a transfer for each old account and asset. The plan can't know
-what will be free, so the amounts are placeholders, which the dispatcher replaces during the run.
+The subject of a move is one investor, or a bank or exchange whose customers all leave. Each
+customer gets a *lane*: a sequence of transactions that is independent of the other customers'. A
+lane opens the new account, and then has one transfer for each old account and asset. The balances
+are unknown at planning time, so the amounts are placeholders that are filled in during the run.
 
-Frozen and reserved amounts stay, and so does a coupon whose record date has passed. The outcome
-lists them, and a repeated move fetches them. It also names the customers that can send only through
-their old custodian's nodes, because a customer keeps its *entry nodes* (the setting ``via``).
+A move may be incomplete:
 
-The first refusal in any lane is the verb's result. If the scenario expects that code, a customer
-with another code or no result still marks the verb as unexpected (``!``).
+- Frozen and reserved amounts stay behind, as does a coupon whose record date has passed. The
+  outcome lists them, and repeating the move fetches them.
+- A customer whose holdings are all frozen gets no new account. The move fails with ``E_FROZEN``, as
+  do later verbs that name this customer, until the move is repeated.
+- A customer keeps sending its transactions through the same *entry nodes* (the setting ``via``).
+  The
+  outcome names the customers whose entry nodes all belong to their old custodian.
 
-A customer whose holdings are all frozen gets no new account. The result is ``E_FROZEN``, also for
-later verbs that name the customer, until the move is repeated. A verb that names the old account
-leaves the customer where it is.
+The verb's result is the first refusal in any lane. Even if the scenario expects that refusal, the
+verb counts as unexpected if another customer is refused with a different code or gets no result.
 """
 
 from __future__ import annotations
@@ -54,12 +56,15 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         for coupon in schedule(series, surroundings.days.closed):
             if coupon.record_date < today <= coupon.payment_date:
                 recorded.append((series.id, coupon.number))
+    # If the subject is a firm, try every party; those with no account at the firm are skipped
+    # below.
     for investor in names.roles if names.roles[move.subject] in CUSTODIANS else [move.subject]:
         if investor != move.subject and names.joins_us.get(investor, 0) > move.at_us:
             continue
         custody = names.custody(investor, [*names.moves(investor, move.at_us), move])
         if custody.lacks_id:
             raise no_account_id("move", investor, move.to)
+        # ``home`` is the account that the investor's name stands for after this move.
         custodian_of, home = custody.custodians, custody.home
         target = next((id_ for id_ in reversed(custodian_of) if custodian_of[id_] == move.to), "")
         sources = [
@@ -71,17 +76,17 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
             continue
         accounts = (*sources, target)
         planned = _planned_sources(sources, custody)
-        left = {custodian_of[id_] for id_ in sources} - {move.to}
-        nodes = _old_entry_nodes(surroundings.topology.entry_nodes, investor, left, move.to)
+        old_firms = {custodian_of[id_] for id_ in sources} - {move.to}
+        nodes = _old_entry_nodes(surroundings.topology.entry_nodes, investor, old_firms, move.to)
         lane = Lane(investor, accounts, planned, assets, tuple(recorded), target == home, nodes)
-        # A repetition has this step too, since the ledger may have refused it the first time.
+        # A repeated move opens the account again, in case the ledger refused that the first time.
         opening = tx.AccountOpen(id=target, owner=investor)
         parts.append(Part(move.to, opening, (investor,), lane=lane))
         # The travel rule demands a hash of the payer's and payee's details, even in a move.
-        seal = move_hash(investor, target)
+        details = move_hash(investor, target)
         for source, asset in lane.holdings:
             amount = tx.Money(asset, 1)
-            transfer = tx.Transfer(source=source, target=target, amount=amount, travel_hash=seal)
+            transfer = tx.Transfer(source=source, target=target, amount=amount, travel_hash=details)
             order = tx.ForcedTransfer(source=source, target=target, amount=amount, order=MOVE_ORDER)
             parts.append(
                 Part(verb.by or investor, order if verb.by else transfer, cosigners, lane=lane)
@@ -94,8 +99,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
 
 def _old_entry_nodes(routes: EntryNodes, investor: str, left: set[str], to: str) -> tuple[str, ...]:
     """An investor's entry nodes, if all of them belong to the custodians that it has ``left``;
-    otherwise (). A node belongs to such a custodian if it is that custodian's own, or one that it
-    sends through and the new custodian doesn't."""
+    otherwise (). A custodian's nodes are its own validator and its entry nodes, except for entry
+    nodes that the new custodian ``to`` shares."""
     named = {node for custodian in left for node in routes.own.get(custodian, ())}
     theirs = left | (named - {to, *routes.of(to)})
     route = routes.of(investor)
@@ -103,8 +108,9 @@ def _old_entry_nodes(routes: EntryNodes, investor: str, left: set[str], to: str)
 
 
 def _planned_sources(sources: list[str], custody: Custody) -> tuple[str, ...]:
-    """The old accounts that get transfers of their own. Most are empty when the lane runs, and the
-    dispatcher uses their transfers for whatever is left in the other old accounts."""
+    """The old accounts for which transfers are planned: the investor's original accounts, and the
+    latest ``RECENT_ACCOUNTS`` from earlier moves. Most will be empty when the lane runs, so their
+    transfers are then redirected to any other old account that still holds something."""
     original = [id_ for id_ in sources[: len(custody.own)] if id_ in custody.own]
     return (*original, *sources[len(original) :][-RECENT_ACCOUNTS:])
 

@@ -1,11 +1,14 @@
 """Generates random limits on a series' holders for the ``market`` workload, a ledger fuzzer.
 
-The ministry (``mof``) and the central bank (``sbp``) can limit the share held abroad, one holder's
-share, the number of investors, and how soon a buyer may resell. Deals then run into these limits.
+The ministry (``mof``) and the central bank (``sbp``) can limit who holds a *series* (a bond or
+bill): the share held abroad, one holder's share, the number of investors, and how soon a buyer may
+resell. This module plans such limits, and then transactions that are likely to be blocked by them.
 Shares with ``_e4`` are in ten-thousandths of a percent.
 
-A ``Lot`` is an amount of a series in a trader's account. ``cycle`` is a cursor in the plan's
-rounds: ``add`` and ``send`` plan a transaction, and ``wrong`` sometimes plans invalid ones.
+The ``plan`` is the list of transactions being generated, grouped into rounds; it also makes the
+random draws. A ``cycle`` is a cursor in it: ``add`` and ``send`` plan a transaction, ``wrong``
+sometimes plans invalid ones, ``wait`` advances some rounds, and ``branch`` forks the cursor. A
+``Lot`` is an amount of a series in a trader's account.
 """
 
 from __future__ import annotations
@@ -29,19 +32,20 @@ from scenarios.workload.market.terms import define, draw_limits
 
 
 def limits(cycle: Cycle) -> None:
-    """Plan that a series gets limits, which investors then meet in deals of every kind."""
+    """Plan limits on a series, and then transfers, trades and sales that test them."""
     plan = cycle.plan
-    last = plan.date_of(plan.days)
-    lasting = [item for item in plan.genesis.series if item.maturity_date > last]
+    last_date = plan.date_of(plan.days)
+    lasting = [item for item in plan.genesis.series if item.maturity_date > last_date]
     lot = cycle.lot(plan.stream.pick(lasting)) if lasting else None
     lot = lot or cycle.lot()
     if lot is None:
+        # Nobody holds a suitable series, so issue a new one with limits.
         series = define(cycle, "bond")
         _restrict(cycle, series)
         sell(cycle, series)
         return
     if plan.one_in(2):
-        _fill(cycle, lot)
+        _exceed_share(cycle, lot)
     _restrict(cycle, lot.series)
     for _ in range(plan.pick(2, 3, 4)):
         _circulate(cycle.branch(), lot)
@@ -76,8 +80,8 @@ def _buyer(plan: Plan, seller: Trader) -> Trader:
     return plan.trader(seller, among=investors)
 
 
-def _fill(cycle: Cycle, lot: Lot) -> None:
-    """Set a percentage that leaves a buyer about one unit of headroom, and deliver three units."""
+def _exceed_share(cycle: Cycle, lot: Lot) -> None:
+    """Set a percentage limit that lets a buyer receive about one more unit, then send it three."""
     plan, series, unit = cycle.plan, lot.series, lot.series.denomination
     buyer = _buyer(plan, lot.holder)
     opening = [balance for balance in plan.genesis.balances if balance.asset == series.id]
@@ -103,7 +107,7 @@ def _circulate(cycle: Cycle, lot: Lot) -> None:
         buyer = lot.holder if is_last else _buyer(plan, holder)
         body = tx.Transfer(source=holder.securities, target=buyer.securities, amount=amount)
         cycle.send(holder.id, body)
-        if plan.one_in(4):  # No limit binds a move between one owner's accounts.
+        if plan.one_in(4):  # A transfer between one owner's accounts is exempt from all limits.
             account = plan.account_name(buyer.id, "second")
             cycle.send(buyer.custodian or buyer.id, tx.AccountOpen(id=account, owner=buyer.id))
             cycle.send(buyer.id, replace(body, source=buyer.securities, target=account))
@@ -113,6 +117,7 @@ def _circulate(cycle: Cycle, lot: Lot) -> None:
 
 
 def _reopen(cycle: Cycle, lot: Lot) -> None:
+    """Plan that the issuer sells more of the series."""
     sell(cycle, lot.series)
 
 

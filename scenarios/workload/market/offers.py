@@ -1,8 +1,9 @@
 """Generates fixed-price sales and buy-backs, and the issuing of cash tokens.
 
-These are random deals of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in
-the plan's rounds: ``send`` plans a transaction, with any co-signers last, and ``wrong`` sometimes
-plans invalid ones. ``misses()`` decides at random whether to make such a mistake.
+The ``market`` workload is a fuzzer for the ledger: it plans random transactions, grouped in rounds.
+``cycle`` is a cursor in that plan. ``send`` plans a transaction, with any co-signers last, and
+``wrong`` sometimes plans invalid ones. ``misses()`` decides at random whether to make a deliberate
+mistake. ``plan.pick`` draws one of its arguments, so repeating one makes it more likely.
 
 A ``Lot`` is an amount of a series in a trader's account. ``mof`` is the ministry of finance,
 ``sbp`` the central bank, and a ``vasp`` an exchange. Prices with ``_e4`` are in ten-thousandths,
@@ -35,8 +36,8 @@ METAL_CASH: Final = 200_000
 def subscriptions(cycle: Cycle) -> None:
     """Plan a sale of a new or existing series to exchanges' clients, often oversubscribed."""
     plan = cycle.plan
-    last = plan.date_of(plan.days)
-    existing = [s for s in plan.genesis.series if s.maturity_date > last and not s.metal]
+    last_date = plan.date_of(plan.days)
+    existing = [s for s in plan.genesis.series if s.maturity_date > last_date and not s.metal]
     due_soon = [s for s in existing if next_payment(plan, s)]
     existing = plan.pick(existing, due_soon or existing)
     if existing and plan.one_in(2):
@@ -46,7 +47,7 @@ def subscriptions(cycle: Cycle) -> None:
         if series.underlying and not series.coupon_e4 and not cycle.misses():
             series = define(cycle, "sukuk")  # only an auction can sell one without a rental rate
     sell(cycle, series)
-    service(cycle, series, [])
+    service(cycle, series, [])  # plans its next coupon or redemption
 
 
 def sell(cycle: Cycle, series: Series) -> list[Lot]:
@@ -86,13 +87,13 @@ def buy_back(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
 def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> None:
     """Plan an offer's opening, an order for each lot, the close, and the settlement."""
     plan, mof, sbp = cycle.plan, cycle.plan.participants.mof, cycle.plan.participants.sbp
-    cycle.keep_day()
+    cycle.keep_day()  # so that the business day doesn't change during the next few rounds
     day = cycle.day + plan.pick(1, 2, 2)
     due = plan.date_of(day) - timedelta(plan.pick(0, 0, 0, 1))  # perhaps a closed day
     if not cycle.misses():
         due = max(due, cycle.today + timedelta(1), series.issue_date)
-    # A direct offer is due on the day of its opening. Under rules without such offers nothing is
-    # drawn, so that older scenarios keep their random plans.
+    # A *direct* offer is a sale that can settle on the day on which it opens. If the ledger's rules
+    # lack such offers, no random number is drawn, so that older scenarios keep their plans.
     is_direct = plan.genesis.rules.direct_offers and plan.one_in(2)
     is_direct = is_direct and (not buyback or cycle.misses())
     if is_direct:
@@ -139,7 +140,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
 
 
 def _order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
-    """Plan a subscription or tender, then perhaps a freeze, seizure or bar that affects it."""
+    """Plan a subscription or tender, then perhaps a restriction, freeze or seizure that hits it."""
     plan, holder = cycle.plan, lot.holder
     kind, opposite = (tx.Tender, tx.Subscribe) if offer.buyback else (tx.Subscribe, tx.Tender)
     order, reversed_ = (

@@ -1,13 +1,16 @@
-"""Reduces validators with standby sites to the independent outages of the failure model.
+"""Adds standby sites to the estimate of a network's yearly downtime.
 
-A validator with a standby resumes at that second site after a delay, ``Standby.after``. So the
-failure of a *unit* (a validator, city or owner) has *stages*: it first stops all its validators,
-and then fewer as each resumes. Repair times are taken to be exponential, so the share of the
-downtime that is younger than t is 1 - exp(-t / MTTR). Nested stages have the same distribution as
-independent outages with conditional probabilities. ``model`` explains why those are complex.
+The estimate (``model``) combines independent *outages*, each of which stops a fixed set of
+validators. A standby breaks that pattern: its validator resumes at the second site after a delay,
+``Standby.after``. So the failure of a *unit* (a validator, city or owner) has *stages*: it first
+stops all its validators, and then fewer as each resumes. This module turns each stage into an
+outage of its own, with a conditional probability that makes the outages independent.
 
-A standby is of no use while its own city is down. That ties cities together, so each set of failed
-standby cities is a *case* of its own, and the results of the cases are added.
+A standby is useless while its own city is down. So each set of failed standby cities is computed
+as a separate *case*, and the results are added up, weighted by the cases' probabilities.
+
+Probabilities are complex numbers. The real part is the probability itself, and the imaginary part
+carries the scaled rate of failures; ``model`` explains why.
 """
 
 from __future__ import annotations
@@ -64,12 +67,14 @@ def _subsets(units: Sequence[Unit]) -> list[tuple[complex, tuple[Unit, ...]]]:
 
 
 def _stages(unit: Unit, after_us: Mapping[str, int], given: complex = 1) -> Iterator[Outage]:
-    """Yield an outage for each stage of a unit's failures. ``after_us`` says when its validators
-    resume. ``given`` is the probability of a condition that all those failures meet."""
+    """Yield an outage for each stage of a unit's failures. ``after_us`` has the delay after which
+    each validator resumes. If the case assumes that the unit is down, ``given`` is the probability
+    of that, and the results are conditional on it."""
     stopped = unit.validators
-    younger: complex = 0
+    younger: complex = 0  # the probability of being in one of the earlier stages
     for age_us in sorted({after_us[id_] for id_ in stopped if id_ in after_us}):
-        # Every failure passes through the first stage, so each age keeps the whole failure rate.
+        # Repair times are exponential, so this share of the downtime lies within ``age_us`` of the
+        # failure's start. The rate of failures is not scaled, since every failure has such a start.
         share = -expm1(-age_us / unit.mttr_us)
         so_far = complex(unit.down.real * share, unit.down.imag) / given
         yield Outage(unit.kind, unit.name, stopped, (so_far - younger) / (1 - younger))

@@ -1,16 +1,16 @@
 """Finds the largest value that the faults held up at any one moment.
 
-Value is held up from when it settles without the faults until it settles with them, or for ever.
-No deadline enters this rule, so an outage counts whether or not it touches the close. A wait
-begins to count once it exceeds the threshold for "delayed", or ``calendar.held_up_after`` if that
-is longer. A payment that arrives while a backlog drains within seconds therefore doesn't add to
-that backlog's peak. Nor does a wait count that only the simulator's order of steps causes
-(``turns``).
+A payment is *held up* from the time at which it settles in the run without faults, until it settles
+in the run with them (perhaps never). Deadlines play no part in this.
+
+A wait only begins to count once it exceeds the normal tolerance, or ``calendar.held_up_after`` if
+that is longer. So a payment that joins a backlog just before it drains doesn't add to the peak.
+Waits that arise only because the simulator sends transactions in order don't count (``turns``).
 
 Amounts are compared within each *business*: an auction or offer, a coupon or redemption, or else a
-single settlement. A bid that takes the place of another therefore makes up for it, but a payment
-that settles early doesn't make up for another one that waits. Coupons and redemptions count only
-as far as they are owed, which they are not on units that were never issued.
+single settlement. So a bid that wins in place of another makes up for it, but a payment that
+settles early doesn't make up for an unrelated one that waits. Coupons and redemptions count only as
+far as they are owed; nothing is owed on bonds that the faults left unsold.
 
 A row's *twin* is the same settlement in the run without faults. ``minor`` is an amount in minor
 units, such as cents, and a ``unit`` is the currency or asset in which amounts are added up.
@@ -151,8 +151,11 @@ def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[Wait]:
 
 
 def _debts(table: SettlementTable) -> dict[Hashable, int]:
-    """The amount owed of each coupon and redemption, without the rows that end alike in both runs.
-    One whose amount was never fixed is left out."""
+    """The amount owed on each coupon and redemption, as a cap on what can be held up.
+
+    Rows that end the same way in both runs are not counted, since ``_flows`` omits them too. A
+    coupon or redemption with an unknown amount gets no cap.
+    """
     debts: dict[Hashable, int] = {}
     unknown = set()
     for row in table.rows:
@@ -226,6 +229,7 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
 def _hold_up(
     unit: str, waits: Sequence[Wait], days: DayValues, valuation: Valuation, rule: HoldUpRule
 ) -> HoldUp:
+    """Sum up the waits in one unit: the peak, and what is known of the waits at that moment."""
     if not waits:
         return HoldUp(asset=unit)
     peak_us = _peak_us(waits, valuation, rule)
@@ -248,7 +252,7 @@ def _hold_up(
     )
     if any(wait.asset != unit for wait in at_peak):
         hold_up = replace(hold_up, converted_from=dict(sorted(_amounts(at_peak).items())))
-    # The waits at the peak are not enough to decide this: a smaller amount may wait for hours.
+    # Test all waits, not only those at the peak: a smaller amount may have waited for hours.
     if all(wait.length_us < rule.brief_us for wait in waits):
         return replace(hold_up, is_brief=True)
     long_us = max(FAR_LONGER * hold_up.duration_us, rule.brief_us)
@@ -265,7 +269,7 @@ def _hold_up(
 
 def _peak_us(waits: Sequence[Wait], valuation: Valuation, rule: HoldUpRule) -> int:
     """The first moment at which the most value waits."""
-    # Whole weights in the ratio of the rates are exact, and much faster to add than fractions.
+    # Scale the exchange rates to integers, which stay exact and add much faster than fractions.
     rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
     scale = lcm(*(rate.denominator for rate in rates.values()))
     weights = {asset: int(rate * scale) for asset, rate in rates.items()}

@@ -1,12 +1,13 @@
 """Sums up a run's total harm: what stayed unsettled, what was late, and how long value waited.
 
-These figures count all harm, whatever its cause, so they need no run without faults. That makes
-them the right measure for comparing settings. A setting that fails payments by itself leaves less
-for an outage to spoil, and would look good if only the outage's harm were counted.
+These figures count all harm, whatever its cause, which makes them the right measure for comparing
+configurations. If only the harm of an outage were counted, a configuration that already fails many
+payments would look good, because it leaves fewer for the outage to spoil.
 
-Only *escaped* value needs the run without faults. It settled because a fault delayed an authority's
-*order*, such as a freeze. It is reported here because it lowers the unsettled value, and would
-otherwise pass for a gain. A *row* is one settlement.
+A *row* is one settlement. An authority's *order*, such as a freeze, may block rows. If a fault
+delays the order, rows can settle that should have been blocked; their value has *escaped*. That
+lowers the unsettled value, so it is reported too, lest it pass for a gain. It is the only figure
+that needs a second run without faults.
 """
 
 from __future__ import annotations
@@ -30,15 +31,17 @@ class _Tally:
 
     def __init__(self) -> None:
         self.values: Final = defaultdict[Column, Counter[str]](Counter)
+        """Outcome ("due", "failed", "late" or "open") -> asset -> value in minor units."""
         self.timed: Final = Counter[str]()
-        """The value of the rows that have a delay."""
+        """The value of the rows with a known delay; the mean delay is ``waited`` over this."""
         self.waited: Final = Counter[str]()
         """The sum of value times delay."""
         self.debts: Final = defaultdict[date | None, Counter[str]](Counter)
         """The credit that stayed overnight after each day."""
         self.escaped: Final = Counter[str]()
         self.at_least = False
-        """Whether the values are only lower bounds. The next two say so of delay and credit."""
+        """Whether the values are only lower bounds. The next two flags say the same of the mean
+        delay and of the overnight credit."""
         self.delay_at_least = False
         self.credit_at_least = False
         self.urgent: _Tally | None = None
@@ -48,7 +51,7 @@ class _Tally:
         self, column: Column, asset: str, minor: int | None, delay_us: int | None, waits: bool
     ) -> None:
         if waits:
-            # It may yet fail or be late.
+            # The row is still unsettled, and may yet fail or be late.
             self.at_least = True
         if minor is None:
             # An amount is unknown if it depends on a rate that the ledger never got.
@@ -81,13 +84,18 @@ class _Tally:
 
 
 def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm, ...]:
-    """The total harm in the home currency, and in each other asset that has no rate to it."""
+    """The total harm in the home currency, and in each other asset that has no rate to it.
+
+    If an order blocked a row or one escaped, each result also gets ``unblocked``: the same figures,
+    except that rows which an order was meant to stop count as no harm.
+    """
     harms = _harms(table, valuation, heeds_orders=False)
     if not any(harm.value_escaped for harm in harms) and not any(
         row.blocked_by for row in table.rows
     ):
         return harms
-    # The mean delay is known even if orders leave no row to wait.
+    # If orders block every row, the mean delay is 0 rather than unknown, provided that the run has
+    # planned times. A deployment of real nodes has none.
     no_delay_us = 0 if table.clock.timed else None
     return tuple(
         replace(harm, unblocked=replace(rest, mean_delay_us=rest.mean_delay_us or no_delay_us))
@@ -96,12 +104,12 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
 
 
 def _is_forbidden(row: Movement, account: str) -> bool:
-    """Whether an authority's order was meant to stop a row. It was not if the row settles in the
-    run without faults."""
-    twin = row.comparisons.get(account)
+    """Whether an authority's order was meant to stop a row: either the row escaped, or it was
+    blocked and doesn't settle in the run without faults either."""
+    comparison = row.comparisons.get(account)
     if account in row.blocked_by:
-        return twin is None or twin.effect != "lost"
-    return bool(twin and twin.escaped)
+        return comparison is None or comparison.effect != "lost"
+    return bool(comparison and comparison.escaped)
 
 
 def _harms(
@@ -113,9 +121,9 @@ def _harms(
     for day in table.credit:
         tally = tallies[valuation.unit_of(day.currency)]
         tally.debts[day.date][day.currency] += day.overnight or 0
-        # An outage that begins before a bank draws credit leaves no debt, while one that begins a
-        # minute later leaves all of it. Mark the debt as a lower bound, or else the longer outage
-        # could meet a limit that the shorter one breaks.
+        # If a bank missed its planned draw, the debt is only a lower bound. Otherwise an outage
+        # that begins before the draw (no debt) would look better than a shorter one that begins
+        # just after it (all the debt).
         if day.missed_draw or day.overnight is None:
             tally.credit_at_least = True
     for row in table.rows:
@@ -123,7 +131,8 @@ def _harms(
         if column is None:
             continue
         delay_us = waited_us(table, row)
-        # Only a plan can show that an open row was not to settle yet, and a deployment has none.
+        # An open row without a delay is not due yet. A deployment has no plan that could show that,
+        # so there every open row counts as waiting.
         waits = column == "open" and (delay_us is not None or not table.clock.timed)
         for account in row.amounts:
             is_forbidden = heeds_orders and _is_forbidden(row, account)
@@ -165,7 +174,8 @@ def planned_time(table: SettlementTable, row: Movement) -> int | None:
     if row.plan.at_us is not None:
         return row.plan.at_us
     if row.kind in SALES and row.reference in table.sales_us:
-        # No step pays for unsold bonds, but the issuer expected the proceeds with the others.
+        # Unsold bonds have no payment of their own, so use the time at which the sale was to
+        # settle.
         return table.sales_us[row.reference]
     if row.plan.attempt:
         return row.plan.attempt.due_us

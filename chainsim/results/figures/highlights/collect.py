@@ -1,10 +1,10 @@
-"""Collects the ``Highlights`` of a run: the notable events that its summary stores and reports
-tell.
+"""Collects a run's ``Highlights``: the notable events, which are stored in its summary for reports.
 
 They come from the run's chain, its history and its tables. A *step* is a planned transaction, a
 *row* of the settlement table is one movement of value, and an *order* is an authority's
 instruction, such as a freeze. Holdings are *stranded* if they are kept at an exchange whose licence
-is not in force. The ``Completion`` says whether the day's settlement completed despite outages.
+is not in force. The *baseline* is the same run without faults. The ``Completion`` says whether the
+settlements due on days with outages were completed all the same.
 """
 
 from __future__ import annotations
@@ -134,7 +134,8 @@ def highlights_of(result: RunResult) -> Highlights:
 
 
 def _oldest_open(result: RunResult) -> OpenRequest | None:
-    """The first planned request without a result, if a user's attack may have kept it out."""
+    """The first sent request without a result, if the scenario has a Byzantine behaviour written by
+    the user, which may have censored it. Otherwise None."""
     faults = result.scenario.faults if result.scenario else ()
     if not any(isinstance(fault, ByzantineFault) and is_users(fault.behaviour) for fault in faults):
         return None
@@ -164,15 +165,18 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
 
 
 def _attack_spans(result: RunResult) -> Iterator[tuple[int, int]]:
-    """Yield the time from each attacker's first act to its last, and the outage in which it was
-    then voted out. The fault may last much longer, and those quiet hours would hide the delay."""
+    """Yield the period from each attacker's first act (``deeds``) to its last, and the outage in
+    which it was then replaced as leader.
+
+    The fault itself may last much longer, but its quiet hours would dilute the measured delay.
+    """
     byzantine = {index for index, fault in enumerate(result.faults) if fault.deeds}
+    # The outages that ended a leader's term, and that only Byzantine faults caused.
     changes = [
-        period for period in result.service.periods if period.reason.kind == "leader-abandoned"
+        period
+        for period in result.service.periods
+        if period.reason.kind == "leader-abandoned" and byzantine.issuperset(period.reason.faults)
     ]
-    changes = [
-        period for period in changes if byzantine.issuperset(period.reason.faults)
-    ]  # no other cause
     for deeds in (
         record for fault in result.faults for record in fault.deeds or () if record.counts
     ):
@@ -197,6 +201,7 @@ def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
 
 
 def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
+    """Maps each licence state to the firms that were put into it."""
     firms: dict[str, list[str]] = {}
     for step in steps:
         if step.plan and step.succeeded and step.type == "LICENCE_SET":
@@ -207,6 +212,7 @@ def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
 
 
 def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetTotal, ...]:
+    """The total amount of each asset that successful FREEZE orders named."""
     sums = Counter[str]()
     for step in steps:
         if step.plan and step.succeeded and step.type == "FREEZE":
@@ -241,6 +247,8 @@ def _moved(table: SettlementTable) -> dict[Kind, int]:
 
 
 def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:
+    """Yields, for each Byzantine client, how many of its unplanned requests succeeded and
+    failed."""
     attackers = [node for fault in result.faults if fault.kind in ATTACKS for node in fault.nodes]
     if not attackers:
         return
@@ -278,13 +286,14 @@ def _left_behind(
 
 
 def _stranded_by_faults(result: RunResult) -> tuple[Custody[AssetTotal], ...]:
+    """The holdings that are stranded in this run but not in the baseline, by exchange."""
     tables = result.measures.tables
     if tables.baseline is None:
         return ()
     table, baseline = tables.settlements, tables.baseline.settlements
     added, removed = _stranded(table) - _stranded(baseline), _stranded(baseline) - _stranded(table)
-    # The proceeds of a sale only replace the bonds, and different assets can't be netted. So what
-    # the faults added is unknown at a firm where they also lowered a holding.
+    # Leave out any firm at which the faults also lowered a holding. If they prevented a sale, for
+    # example, bonds are stranded instead of cash, and different assets can't be netted.
     offset = {custodian_of(baseline.accounts[id_], baseline.parties) for id_, _ in removed}
     firms = _custody(((*holding, minor) for holding, minor in added.items()), table)
     return tuple(firm for firm in firms if firm.is_stranded and firm.custodian not in offset)
@@ -300,6 +309,7 @@ def _stranded(table: SettlementTable) -> Counter[tuple[str, str]]:
 
 
 def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:
+    """Yields (node, time) for each node whose admission as a validator was withdrawn."""
     for step, seat in requests.seats.items():
         if seat != "withdrawn":
             continue
@@ -340,7 +350,8 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
     omits_blocked = False
     for row in table.rows:
         if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
-            # Without opening hours or business days a payment is never late, but its day ends.
+            # This payment has no deadline, so it is never "late". It still counts as missed if an
+            # outage pushed it past the end of its day.
             midnight_us = table.clock.cut_off(row.plan.at_us)
             if row.settled_us > midnight_us and midnight_us - 1 in stopped:
                 verdicts.add("missed")
@@ -362,8 +373,8 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
 def _absences_of_opener(requests: Requests, stopped: Spans) -> Iterator[tuple[int, int]]:
     """Yields the absences of the party that opens the business days, if service stopped in them.
 
-    Service stops only at the next opening, but that party's other work is missing from the start.
-    So every day of such an absence counts as a day of the outage.
+    The absence stops service only when the next day fails to open, but the party's other
+    transactions are missing from its start. So all its days count as days of the outage.
     """
     for client in {step.client for step in requests.planned if step.type == "DAY_OPEN"}:
         for absence in requests.away.get(client, ()):
@@ -385,11 +396,11 @@ def _decided_us(row: Movement) -> int:
 
 
 def _completion_for(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
-    """The verdict on the day's settlement that follows from a failed or late row.
+    """The verdict that follows from one failed or late row.
 
-    Without ``expect.beside``, it is unknown whether the faults caused that. The objective is missed
-    all the same if the row was due during the outage, and its transaction reached the ledger too
-    late or never.
+    It is "missed" if the faults caused the failure, and "apart" if the baseline has it too. Without
+    a baseline the cause is unknown, but the verdict is still "missed" if the row was due during an
+    outage and its transaction reached the ledger too late or never.
     """
     if part.origin != "unknown":
         return "apart" if part.origin == "anyway" else "missed"
@@ -399,6 +410,7 @@ def _completion_for(part: Portion, table: SettlementTable, stopped: Spans) -> Co
 
 
 def _divergences(history: History, requests: Requests) -> Iterator[Divergence]:
+    """Yields each validator with a wrong ledger, and how many requests became final meanwhile."""
     for line in history.divergences.lines.values():
         until_us = line.noticed_us or line.replaced_us or requests.end_us
         times_us = (row.final_us for row in requests.rows if row.final_us is not None)

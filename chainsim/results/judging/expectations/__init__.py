@@ -1,8 +1,11 @@
 """Compares a run with the ``[expect]`` table of its scenario, and derives the exit code.
 
-Each expectation gives one ``ExpectationLine``: what was wanted, what the run got, and what that
-*covered*, so that a reader notices if an empty run met it. ``_RULES`` has the function for each
-key. An *advisory* expectation only warns if it is missed; see ``advisory``.
+Each expectation gives one ``ExpectationLine``: what was expected, what the run got, and how much
+was examined, so that a reader notices if a run passed only because nothing happened. ``_RULES`` has
+the function for each key of the table.
+
+If a user changes a scenario by hand, for example with ``--fault``, its expectations may no longer
+fit. They move to ``expect.advisory``, where a miss only warns, and ``expect.set_aside`` lists them.
 """
 
 from __future__ import annotations
@@ -42,39 +45,41 @@ def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
     """
     expect = scenario.expect
     rows = _judged(scenario, facts, _RULES.keys() - OF_WORKLOAD)
-    # These lines judge the workload's steps. They see both tables, ``expect`` and
-    # ``expect.advisory``.
-    # A refusal is expected if either table names it.
+    # The workload's steps are judged against ``expect`` and ``expect.advisory`` together, so that
+    # a refused transaction is expected if either table names it.
     steps = _judged(replace(scenario, expect=expect.with_advisory()), facts, OF_WORKLOAD)
-    if expect.set_aside is not None:
+    if expect.set_aside is not None:  # After a change by hand, a failed step only warns.
         steps = [excused(row) for row in steps]
     return (*rows, *steps, *_advisory(scenario, facts))
 
 
 def _advisory(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Yields the lines for the advisory expectations, none of which can fail the run."""
     expect = scenario.expect
     if expect.advisory is None:
         if expect.set_aside:  # Up to release 0.14.0, a saved scenario kept only the keys' names.
             yield advisory.set_aside_line(expect.set_aside, "not judged after a change by hand")
         return
     values = stated(expect.advisory)
-    as_file = replace(scenario, expect=Expect(beside=expect.beside, **values))
-    as_file, rows = advisory.without_invalid(as_file, facts)
-    # Refusals are judged with the steps, and events by their check.
-    rows += _judged(as_file, facts, values.keys() - {"refusals", "sometimes"})
+    as_if_binding = replace(scenario, expect=Expect(beside=expect.beside, **values))
+    as_if_binding, rows = advisory.without_invalid(as_if_binding, facts)
+    # ``evaluate`` judges "refusals" with the workload, and a separate check judges "sometimes".
+    rows += _judged(as_if_binding, facts, values.keys() - {"refusals", "sometimes"})
+    # Expectations about business, such as balances, keep their lines; one line sums up the rest.
     yield from map(excused, filter(advisory.is_of_business, rows))
     yield from advisory.set_aside(list(values), rows, facts)
 
 
 def _judged(scenario: Scenario, facts: Facts, subjects: Container[str]) -> list[ExpectationLine]:
+    """Applies the ``_RULES`` of the given keys, and returns their lines."""
     is_broken = {"safety": facts.violated, "liveness": facts.stalled}
     rows = []
     for subject, rule in _RULES.items():
         if subject not in subjects:
             continue
-        is_open = facts.interrupted and not is_broken.get(subject)
+        is_undecided = facts.interrupted and not is_broken.get(subject)
         for row in rule(scenario, facts):
-            judged = unjudged(row, "the run was interrupted") if is_open and row.asked else row
+            judged = unjudged(row, "the run was interrupted") if is_undecided and row.asked else row
             rows.append(replace(judged, subject=subject))
     return rows
 

@@ -19,7 +19,8 @@ from scenarios.values.units import HOUR_US
 
 NOISE_REQUESTS: Final = 2
 NOISE_DIVISOR: Final = 10
-"""A backlog counts as steady within ``NOISE_REQUESTS`` plus its size divided by this."""
+"""The backlog counts as steady if it grows by at most ``NOISE_REQUESTS`` plus a tenth of its
+size."""
 NOISE_DEVIATIONS: Final = 3
 """Standard deviations by which random arrivals may further vary a steady backlog."""
 

@@ -1,14 +1,14 @@
 """Measures whether the network kept up with each steady load, and at which rate it served it.
 
 A *steady load* is a workload that offers *arrivals*, such as payments or trades, at a fixed rate.
-``latency_trend`` judges whether their latency grows, for all arrivals together and for those of
-each client. The worst verdict counts, and the served rate follows from it:
+``latency_trend`` measures their *growth* of latency, in seconds per second, and gives a verdict on
+whether the network kept up. It judges all arrivals together, and those of each client; the worst
+verdict counts. The served rate depends on it:
 
 - If the network kept up, the rate is the number of results divided by the load's duration.
-- If it fell behind, the rate is the offered rate divided by (1 + the growth of latency).
-- Without a verdict, that growth may be chance, such as one retransmission. The rate then comes from
-  the results alone: their count, or their pace if a backlog built up. The same holds if the growth
-  is unknown.
+- If it fell behind, the rate is the offered rate divided by (1 + growth).
+- If there is no verdict, or the growth is unknown, the rate is computed as in the first case. But
+  if a backlog built up, it is the *pace*: the rate of results between the first and the last.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ MIN_SERVED_SHARE: Final = Fraction(98, 100)
 CLIENT_ARRIVALS: Final = 30
 """Minimum number of arrivals for judging one client's trend. With fewer, chance decides it."""
 OPENING_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT")
-"""The transactions of a trade that another one follows."""
+"""The first two transactions of a trade. Only the last one, its settlement, counts as an
+arrival."""
 _WORST_FIRST: Final = (False, None, True)
 """The values of ``Trend.keeps_up``: fell behind, no verdict, kept up."""
 
@@ -62,8 +63,8 @@ def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
 
 
 def fault_changes_us(scenario: Scenario, lines: Iterable[FaultLine]) -> list[int]:
-    """The times at which faults began or ended. A fault that repeats counts as one lasting fault,
-    because no load could outlast it otherwise."""
+    """The times at which faults began or ended. A repeating fault counts as one long fault, or else
+    no stretch of the load would be free of changes for long enough to be judged."""
     # A search may add faults to a run that its scenario doesn't have; those never repeat.
     repeats_until = {
         index: fault.until for index, fault in enumerate(scenario.faults) if fault.every
@@ -100,8 +101,8 @@ def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int)
 
 
 def after_fork(load: ServedLoad) -> ServedLoad:
-    """The outcome of a load on a ledger that forked. Results from conflicting branches are no
-    service, so the network didn't keep up, and no longer load could show that it does."""
+    """The outcome of a load on a ledger that forked. Results on conflicting branches don't count as
+    service, so any verdict other than "fell behind" is withdrawn."""
     if load.keeps_up is False:
         return load
     return replace(load, keeps_up=None, kept_up_us=None, cleared_us=None, needs_us=None)
@@ -115,7 +116,8 @@ def _periods(
     planned: Sequence[tuple[int, int]],
     end_us: int,
 ) -> Iterator[Period]:
-    """Yield each period with its own trend, because a night would drain any backlog."""
+    """Yield the periods of a load. Each gets its own trend, because any backlog drains between
+    them, for example overnight."""
     lag_us = workload.last_step_us
     starts_us = [start_us + lag_us for start_us, _ in planned]
     changes_us = fault_changes_us(scenario, requests.history.faults)
@@ -144,7 +146,8 @@ def _worst_trend(
     requests: Requests, rows: Sequence[RequestRow], judge: Callable[[Sequence[Wait]], Trend]
 ) -> Trend:
     """The trend of all ``rows``, unless the latency of one client grew and gives a worse verdict.
-    The median of all requests stays flat while a minority of the clients falls behind."""
+    The overall trend alone would miss a minority of clients that fall behind, as it uses
+    medians."""
     overall = judge(list(_waits(requests, rows)))
     rows_by_client = defaultdict(list)
     for row in rows:
@@ -159,7 +162,8 @@ def _worst_trend(
     worst = min(trends, key=lambda trend: _WORST_FIRST.index(trend.keeps_up))
     if worst is overall:
         return overall
-    # The rate served is that of all clients, so it needs the growth of the whole load.
+    # Keep that client's verdict, but use the growth of the whole load, from which the served rate
+    # is computed. If the overall trend shows none, estimate it from the clients' backlogs.
     return worst._replace(growth=overall.growth or queued / (len(rows) - queued))
 
 
@@ -231,7 +235,8 @@ def _pace(requests: Requests, workload: Steady, periods: Iterable[Period]) -> in
         times_us = [row.final_us for row in period.rows if row.final_us is not None]
         if times_us:
             gaps += len(times_us) - 1
-            # An outage before the first result would otherwise turn its backlog into a high pace.
+            # Add any outage before the first result. Otherwise the burst of results after it would
+            # look like a high pace.
             due_us = period.planned_us[0] + workload.last_step_us
             paced_us += (
                 max(times_us) - min(times_us) + requests.outages.within(due_us, min(times_us))
@@ -240,8 +245,8 @@ def _pace(requests: Requests, workload: Steady, periods: Iterable[Period]) -> in
 
 
 def _is_slow(requests: Requests, workload: Steady, period: Period) -> bool:
-    """Whether the pace estimates a period's rate better than the count of its results does. Unless
-    a backlog built up, the pace only reflects the latencies of the first and the last request."""
+    """Whether a backlog built up in a period, and its results were incomplete or came too slowly.
+    Only then is the pace a better estimate of the served rate than the count of results."""
     start_us, stop_us = (at_us + workload.last_step_us for at_us in period.planned_us)
     is_random = workload.arrivals == "random"
     if not backlog_of(requests, period.rows, (start_us, stop_us), is_random=is_random).growing:
@@ -266,6 +271,7 @@ def _main_delay(requests: Requests, index: int, since_us: int, until_us: int) ->
                 of_stages["earlier-steps"] += parts.held_us
                 of_stages["request_window"] += parts.window_us
                 of_stages["network"] += parts.client_cpu_us + parts.pool_us + parts.consensus_us
-    # A fault holds a request in whichever stage it has reached, so the stages then say nothing.
+    # A fault stalls a request in whichever stage it has reached. So if faults explain more than
+    # half of the wait, blame them and not a stage.
     reasons = of_faults if 2 * of_faults.total() > total_us else of_stages
     return reasons.most_common(1)[0][0]

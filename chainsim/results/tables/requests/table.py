@@ -4,9 +4,10 @@ The figures of finality and throughput are queries on this table. A *step* is on
 scenario's plan, and a *verb* is an action of several steps, such as ``pay`` or ``move`` (an
 investor's change of custodian). A *ticket* numbers the requests that are handed to one client.
 
-A wait runs from the planned time, so that a step that is sent late can't hide its delay
-(coordinated omission), and to the end of the run if there is no result. A verb without a planned
-time just follows the verbs above it, whose normal duration is left out of its wait (``sequence``).
+A wait is measured from the step's planned time, so that sending it late can't hide its delay
+("coordinated omission"). Without a result, the wait lasts to the end of the run. A verb without a
+planned time simply follows the previous verbs. The time that those normally take (``row.prompt``)
+doesn't count as its wait. ``Spans`` is a set of time intervals.
 """
 
 from __future__ import annotations
@@ -76,34 +77,35 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     downtime: Mapping[NodeId, Spans] = {}
     """The downtime of each client that had any."""
     absences: Mapping[NodeId, Sequence[Absence]] = {}
+    """The periods in which each client had no service for a reason of its own."""
     away: Mapping[NodeId, Spans] = {}
-    """The times of the clients' ``absences``, and those at which validators were out or cut off."""
+    """By node: the times of a client's ``absences``, or at which a validator was out or cut off."""
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""
     deferred: Mapping[int, NodeId] = {}
     """The steps that the plan skipped because their client was absent, each with that client."""
     absent: Mapping[int, NodeId] = {}
-    """Like ``deferred``, but also with the steps that the plan did not skip."""
+    """All steps whose client was absent, whether the plan skipped them or not."""
     stops: Mapping[int | None, str] = {}
-    """The steps at which verbs ended without a refusal by the ledger, each with the code."""
+    """Step -> error code, where a verb ended for a reason other than a refusal by the ledger."""
     stopped_us: Mapping[int | None, int] = {}
     """The time at which each verb in ``stops`` ended, by the same step."""
     seats: Mapping[int, Seat] = {}
     """The change that each verb made to the validator set, by the verb's last step."""
     leftovers: Mapping[object, tuple[Leftover, ...]] = {}
-    """The holdings that an ended ``move`` left behind, by the first step of each customer's
-    part."""
+    """The holdings that a ``move`` left behind, by the first step of each customer's transfers."""
     candidates: frozenset[NodeId] = frozenset()
-    """The nodes whose ``admit`` has given them access, and has no outcome yet."""
+    """The nodes that the verb ``admit`` lets follow the chain, while their seat is undecided."""
     probes: frozenset[Digest] = frozenset()
     """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}
-    """The requests that were open at the end; these rows keep updating while the run settles."""
+    """The requests that were open at the end. Unlike ``rows``, these keep being updated while the
+    simulation runs on to let open requests finish."""
     window: int = 64
     """The number of requests that a client may have open at once."""
     copies: frozenset[Position] = frozenset()
-    """The receipts that are no result, because their request was decided more than once."""
+    """The positions of the extra receipts of requests that were ordered more than once."""
 
     def is_copy(self, receipt: Receipt) -> bool:
         """Whether another receipt is the result of this receipt's request."""
@@ -123,14 +125,16 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
-        """The part of a request's wait in which the network served, but a user's machine was down.
+        """The part of a request's wait that is not the network's fault, and so is left out of its
+        time to finality.
 
-        That machine is its own client, or one that it was held for. Time in which the machine was
-        also cut off from the network is not included.
+        That is the time in which the network served, but the request's client was down, or the
+        client of a step that it waited for. It doesn't cover time in which that client was also cut
+        off from the network, since the request would have waited anyway.
         """
         down = self._machines.of(row) if self.downtime else ()
         if self.downtime and row.plan and row.plan.ordering == "day-end":
-            # A repayment of credit is held for all absent parties, not for one step of theirs.
+            # A repayment of credit at the day's end waits for all parties that are down.
             held = Spans.merged([(row.due_us, row.offered_us or self.end_us)])
             for spans in self._only_down.values():
                 down = Spans.merged((*down, *(held & spans)))
@@ -195,7 +199,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def waits_us(self) -> list[int]:
-        """The sorted waits of the requests that are final, except those of credit."""
+        """The sorted waits of the final requests, except those that draw or repay credit."""
         rows = (row for row in self.rows if not row.is_credit)
         return sorted(self.wait_us(row) for row in rows if row.final_us is not None)
 
@@ -207,15 +211,15 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def on_chain(self) -> Requests:
         """A copy without the results that clients got from other branches of a fork."""
 
-        def own(row: RequestRow) -> RequestRow:
+        def adjusted(row: RequestRow) -> RequestRow:
             batch = row.batch if row.position else None
             return msgspec.structs.replace(row, code=row.chain_code, batch=batch)
 
         return msgspec.structs.replace(
             self,
-            rows=[own(row) for row in self.rows],
-            planned=[own(row) for row in self.planned],
-            later={ticket: own(row) for ticket, row in self.later.items()},
+            rows=[adjusted(row) for row in self.rows],
+            planned=[adjusted(row) for row in self.planned],
+            later={ticket: adjusted(row) for ticket, row in self.later.items()},
         )
 
     def by_client(self) -> dict[NodeId, list[RequestRow]]:
@@ -235,7 +239,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         for row in own:
             if row.sent_us is not None or row.open:
                 number = row.number or number + 1
-            # A request fits the window once all requests a window before it are settled.
+            # A client may send request n only once the requests up to n - ``window`` have ended.
             while first < len(queued) and 0 < queued[first].number <= number - self.window:
                 earlier = queued[first]
                 window_free_us = max(
@@ -265,7 +269,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return spans.within(row.due_us, self.ended_us(row)) - prompt_us
 
     def _is_stranded(self, row: RequestRow, down: Spans) -> bool:
-        """Whether a request was due while the network served, and all its wait is in ``down``."""
+        """Whether a request only ever waited for a client that was down: it became due while the
+        network served, and its whole wait lies in ``down``."""
         is_covered = row.due_us in down and self.during(down, row) == self.wait_us(row)
         return is_covered and row.due_us in self._serving
 
@@ -290,9 +295,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 _NONE: Final = Spans()
 _UNISSUED: Final = 1 << 60
-"""The offset added to a step's position to make a ticket, if the step is due but still held."""
+"""A step that was never handed to its client has no ticket. It gets its position in the plan plus
+this offset if it is due but held, or plus ``_NOT_DUE`` if it never became due."""
 _NOT_DUE: Final = 1 << 61
-"""The offset added to a step's position to make a ticket, if the step never became due."""
 
 
 def read_requests(
@@ -305,8 +310,8 @@ def read_requests(
     tolerance_us: int = 0,
 ) -> Requests:
     """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
-    (planned transaction, client). If that is only a part of the plan, it has ``positions``.
-    ``tolerance_us`` is the longest time that a prompt step of the plan takes."""
+    (planned transaction, client). If ``plan`` is only a part of the whole, ``positions`` gives each
+    step's index. A step that takes at most ``tolerance_us`` counts as not delayed."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {
@@ -318,7 +323,7 @@ def read_requests(
         row = rows[log.steps[index]] if index in log.steps else held.get(index)
         if row is None:
             row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)
-            if dropped := log.dropped.get(index):  # It is no request, but it has failed.
+            if dropped := log.dropped.get(index):  # The step was given up without being sent.
                 row.refused_us, row.reason = dropped.at_us, dropped.code
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)

@@ -1,8 +1,9 @@
 """Finds when the scenario planned to meet each obligation, and whether an attempt failed.
 
-A *step* is a transaction that the scenario plans. An obligation's planned time is that of the step
-that paid it, or of an earlier attempt that lacked funds or was never executed. The table of
-settlements measures delays from that time.
+An *obligation* is a coupon, redemption, trade or sale that must be paid, and a *step* is a
+transaction that the scenario plans. The table of settlements measures an obligation's delay from
+the planned time of the step that paid it. If an earlier step tried first, but lacked funds or was
+never executed, the delay counts from that step instead.
 """
 
 from __future__ import annotations
@@ -36,9 +37,10 @@ class Attempts:
     """The planned steps that pay obligations, or that put them into the queue."""
 
     def __init__(self, steps: Iterable[RequestRow], sent: Iterable[RequestRow]) -> None:
-        """``steps`` are sorted by time. ``sent`` also has the refusals of repeated steps."""
+        """``steps`` are the planned steps, sorted by time. ``sent`` has all requests, including
+        refused ones whose step was then sent again."""
         self._paid: Final[dict[Digest, RequestRow]] = {}
-        """For each successful step: itself, or an earlier attempt that it made up for."""
+        """A successful step's digest -> the step from which its delay counts."""
         self._unmet: Final[dict[Subject, RequestRow]] = {}
         """The first attempt at each obligation that lacked funds or was never executed."""
         self._failed: Final[dict[Subject, RequestRow]] = {}
@@ -54,7 +56,8 @@ class Attempts:
         self._failed.update((_paid_by(step), step) for step in sent if step.code == E_CAP)
 
     def planned(self, row: Movement) -> Movement:
-        """The row with the step that was to pay it, and with the first one that failed to."""
+        """Return the row with its ``plan`` filled in: the step from which its delay counts, and the
+        first failed attempt to pay it."""
         subject, plan = _subject(row), row.plan
         if row.is_owed and (step := self._paid.get(row.paid_by) or self._unmet.get(subject)):
             plan = replace(plan, step=step.step, at_us=step.due_us)
@@ -70,8 +73,9 @@ def payouts_without_day(
     clock: BusinessClock,
     now_us: int,
 ) -> Iterator[Movement]:
-    """Yield the coupons and redemptions that ``refused`` steps were to pay, and that are due on a
-    day which the plan never opened. The ledger's books don't know that this day has come."""
+    """Yield the coupons and redemptions that ``refused`` steps tried to pay on a business day that
+    was never opened. The audit's ``books`` don't list these as due, since for the ledger that day
+    never came."""
     times_us = {_paid_by(step): step.due_us for step in refused}
     if not times_us:
         return
