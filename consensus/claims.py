@@ -1,7 +1,9 @@
 """Rules and value types for ``effects.Claim``, by which a protocol states its own invariants.
 
-docs/reference/checks-and-claims.md has the usual lemmas of a BFT protocol, in which H is the height
-and R the round, and shows the rest of this docstring.
+A node *claims* a value for a key, such as "b4" for ``vote/4``, and a rule compares it with earlier
+claims. The rule ``same``, for example, fails the run if that node later claims another vote.
+docs/reference/checks-and-claims.md expresses the usual lemmas of a BFT protocol as claims, in which
+H is the height and R the round. The following advice continues that page.
 
 Adapt the lemmas to your protocol as follows:
 

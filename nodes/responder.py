@@ -2,7 +2,8 @@
 
 The validator offers each incoming message to the ``Responder`` before the consensus replica sees
 it. A repeated request or a query for a proof is answered from the executed blocks, without
-consensus. "Rule N" refers to the numbered rules of PBFT.
+consensus. A *light observer* follows the chain only through such proofs. ``Compute`` effects charge
+the simulated CPU for signatures. "Rule N" refers to consensus/pbft/README.md.
 """
 
 from __future__ import annotations
@@ -81,9 +82,10 @@ class Responder:
         """Resend the cached reply to an executed request, or ``PASSED`` if the request is too old
         for the cache (rule 30). Return None for a new request.
 
-        The request must be signed (rule 32), but any key is accepted: a client that lost the reply
-        to its own key rotation retransmits under the old key. A recent reply costs neither a
-        verification nor a signature, so retransmissions take no CPU time from new requests.
+        The request must be signed (rule 32), but any key is accepted. That is because a client that
+        lost the reply to its own key rotation retransmits under the old key. A recent reply is
+        resent without verifying or signing, so that retransmissions take no CPU time from new
+        requests.
         """
         result = self._ledger.cached_reply(request.sender, request.number)
         if result is None:
@@ -152,7 +154,8 @@ class Responder:
             if result is not None and customers.answers(request.sender):
                 to, number = request.sender, request.number
                 signer = member_signer
-                if signer is None and to in customers.served:  # a full observer is its entry node
+                # A non-voting node signs its replies to the clients that send through it.
+                if signer is None and to in customers.served:
                     signer = self.signers[-1]
                 reply = Reply(
                     self._chain, epoch, self._id, view, to, number, result, b"", self._padding

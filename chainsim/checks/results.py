@@ -2,6 +2,7 @@
 
 Every validator executes each block, but most checks want to see it only once; ``Chain`` arranges
 that. After a fork, one *branch* counts as the run's chain, and the blocks of others are *rivals*.
+The *trace* is the stream of all the run's events, such as a node's execution of a block.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ from nodes.ledger.transactions import Body, decode
 from nodes.ledger.values.receipts import CYCLE_TYPES, Receipt
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
-"""Failures that don't use up the request number (nodes/ledger/README.md, Transactions)."""
+"""Error codes for a transaction that is invalid whatever its content asks for, such as one with a
+bad signature. The sender may use its request number again (nodes/ledger/README.md)."""
 
 
 class Outcome(msgspec.Struct, frozen=True, array_like=True):
@@ -62,6 +64,7 @@ class Numbers:
         return self._next - 1 + len(self._beyond_gap)
 
     def add(self, number: int) -> bool:
+        """Add ``number``, and return whether it was new."""
         if number in self:
             return False
         if number != self._next:
@@ -77,15 +80,16 @@ class Numbers:
 class ChainProperty(Check):
     """Base class of checks that receive each block of the run's chain once.
 
-    The chain is one branch of a fork. If it becomes another one, the ``restarted`` check receives
-    that branch from genesis. ``at_end`` gets only the ledgers that are on the chain.
+    After a fork, another branch may become the run's chain. The check is then replaced by the
+    result of ``restarted``, which receives the new branch from genesis. ``at_end`` gets only the
+    ledgers of the nodes that are on the run's chain.
     """
 
     subscribes: tuple[type[Record], ...] = ()
 
     def restarted(self) -> ChainProperty:
-        """The check as it was before the first block. One that subscribes to the trace must reset
-        and return itself."""
+        """Returns a check in its initial state. A check that subscribes to the trace must override
+        this to reset and return itself, because the subscriptions refer to this object."""
         return type(self)(self.context)
 
     def on_block(self, record: Executed, block: Block) -> None:
@@ -94,11 +98,13 @@ class ChainProperty(Check):
 
 
 class BlockProperty(Check):
-    """Base class of checks that compare blocks with other records of the trace. Those records can't
-    be repeated, so such a check receives each block of every branch once."""
+    """Base class of checks that compare blocks with other records of the trace.
+
+    Those records can't be replayed, so such a check can't start again when another branch becomes
+    the run's chain. Instead, it receives each block of every branch once."""
 
     branch: FollowedBranch
-    """Set by the suite. Which blocks are the run's chain is certain only in ``at_end``."""
+    """Tells the run's chain from rivals; set by ``Chain``. It may change until ``at_end``."""
 
     def on_block(self, record: Executed, block: Block) -> None:
         """Check a block at its first execution by an honest validator."""
@@ -112,7 +118,7 @@ class Chain:
         self._honest: Final = honest
         self.branch: Final = FollowedBranch()
         self.followers: Iterable[Callable[[Executed, Block], None]] = []
-        """The receivers of the blocks of ``branch``."""
+        """Callbacks that get each block of the run's chain once, and no rivals."""
         self._tips: Final[dict[NodeId, Digest]] = {}
         self._on_all_branches: Final = [
             check for check in checks if isinstance(check, BlockProperty)
@@ -134,6 +140,7 @@ class Chain:
                 check.on_block(record, record.block)
 
     def on_installed(self, record: Installed) -> None:
+        """Note a block that a node reached by installing a snapshot, without executing it."""
         if record.node in self._honest:
             self._tips[record.node] = record.header_hash
             self.branch.take(record)
@@ -148,7 +155,8 @@ class Chain:
 
 
 def all_receipts(block: Block) -> tuple[Receipt, ...]:
-    """A block's system receipts and those of its requests, in the order of their postings."""
+    """Returns all receipts of a block in the order of execution. Those of the ledger's own actions
+    precede those of the requests, except for the settlement of queues at the block's end."""
     if not block.system_receipts:
         return block.receipts
     before = (receipt for receipt in block.system_receipts if receipt.type not in CYCLE_TYPES)
@@ -170,7 +178,8 @@ def body_in(request: Request) -> Body | None:
 
 
 def is_resubmitted(receipt: Receipt) -> bool:
-    """Whether a receipt only repeats the result of an earlier transaction with its reference."""
+    """Whether a receipt only repeats the result of an earlier transaction that had the same
+    reference (idempotency key)."""
     return shown_code(receipt.code, receipt.detail) == REPEAT
 
 

@@ -1,8 +1,10 @@
-"""The network's data about links between nodes: the rules of faults, and precomputed receivers.
+"""The simulated network's data about links between nodes.
 
 Each active fault puts a ``LinkRule`` on the links that it affects. ``Target`` and ``Plan`` cache
-what a sender needs to reach one receiver or many. A *word* is a 64-bit random number (``draws``),
-and a *look-ahead queue* lets a CPU work ahead of virtual time (``inbox``).
+what a sender needs to reach one receiver or many, because sending is the simulator's hot path.
+
+A *word* is a 64-bit random number (see ``draws.py``). A *look-ahead queue* collects a node's
+arrivals, so that the simulator can process them in batches ahead of virtual time (``inbox.py``).
 """
 
 from __future__ import annotations
@@ -43,15 +45,20 @@ class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     reorder: int | None = None
     flapping: Flapping | None = None
     corrupt: int = 0
+    """The probability that a message is corrupted."""
     clog: Clogged | None = None
+    """The buffer in which a ``clog`` fault keeps all messages until it ends."""
     mangler: Mangler | None = None
+    """The filter by which a ``mangle`` fault drops, delays or holds selected messages."""
     holding: Holding | None = None
     """The buffer for the messages that ``mangler`` matches, if the fault holds them."""
     ranks: Ranks | None = None
+    """The extra delay for each receiver under a ``priorities`` fault."""
 
     @property
     def holds_until_end(self) -> bool:
-        """Whether the rule is that of a ``mangle`` fault with ``hold``."""
+        """Whether the rule holds messages back until its fault ends, and never releases one
+        early."""
         return self.holding is not None and not self.holding.types
 
 
@@ -61,6 +68,7 @@ class Target(LinkLatency, frozen=True):
     host: Any
     instance: int
     arrive: Any
+    """The receiver's callback for an arriving message."""
     inbox: Any
     """The receiver's look-ahead queue; if set, messages go there instead of to ``arrive``."""
     packed: int
@@ -72,7 +80,8 @@ class Plan(msgspec.Struct, frozen=True):
 
     targets: tuple[Target, ...]
     fast: tuple[tuple[int, Any, int, int, int], ...]
-    """For the fast path: (word, inbox or arrive, packed, base_us, spread_us) of each target."""
+    """The targets as plain tuples, for speed: (index of its random word, inbox or arrive, packed,
+    base latency, spread of the latency)."""
     ahead: bool
     """Whether all receivers have a look-ahead queue (``Inbox``)."""
     mixed: bool

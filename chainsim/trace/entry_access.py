@@ -1,4 +1,4 @@
-"""Works out what the state of entry nodes and links means for the clients that depend on them.
+"""Works out which clients can still get results, given the state of their entry nodes and links.
 
 An *entry node* relays a client's requests to the validators, and answers it from its own copy of
 the chain. A client gets results as long as one of its entry nodes can do both. ``availability``
@@ -51,11 +51,11 @@ class Access(msgspec.Struct):
     """The clients whose entry nodes fail them or may do so, grouped by how badly."""
 
     losses: dict[NodeId, frozenset[Loss]] = {}
-    """For each client that can get no result, the messages that don't get through."""
+    """For each client that can get no result, the requests and replies that don't get through."""
     obstacles: dict[NodeId, Obstacle] = {}
-    """The clients that have trouble with some node, and so may lose a time-out or more."""
+    """The obstacle of each client that has trouble with at least one of its entry nodes."""
     unlinked: set[NodeId] = set()
-    """The clients whose requests are not even ordered."""
+    """The clients whose requests don't reach consensus through any entry node."""
     unreliable: set[NodeId] = set()
     """The clients that have trouble with each of their nodes."""
     lagging: set[NodeId] = set()
@@ -65,8 +65,10 @@ class Access(msgspec.Struct):
 def block_sources(
     running: Iterable[NodeId], working: Collection[NodeId], links: Hindered, leader: NodeId
 ) -> dict[NodeId, NodeId]:
-    """For each running node that gets the blocks of the ``working`` quorum, a node from which it
-    can get them. ``leader`` is given if only it sends blocks, as in Raft."""
+    """Maps each running node that still gets new blocks to a node from which it can get them.
+
+    ``working`` is the quorum that decides blocks, and ``links`` has the faulty links. ``leader`` is
+    given if only the leader sends blocks, as in Raft."""
     cut = links.dead()
     if leader:
         return {node: leader for node in running if (leader, node) not in cut}
@@ -87,8 +89,10 @@ def access_of(
     lost: frozenset[Link],
     degraded: frozenset[Link],
 ) -> Access:
-    """Judge each client's ``entry_nodes``. The links in ``lost`` carry no requests or replies, and
-    those in ``degraded`` lose or delay some because of a fault that selects their client."""
+    """Classifies each client by the ``health`` of its ``entry_nodes`` and by its links to them.
+
+    The links in ``lost`` carry no requests or replies. Those in ``degraded`` lose or delay some,
+    because of a fault that is aimed at the client."""
     access = Access()
     bad = lost | degraded
     for client, nodes in entry_nodes.items():
@@ -113,7 +117,7 @@ def access_of(
         access.losses[client] = frozenset(
             unsent | {(Reply.TYPE, (node, client)) for node in sending}
         )
-        # A node that works is not to blame for a link that a fault of the client has cut.
+        # If a fault of the client cuts it off from a working node, don't blame the entry nodes.
         working = [node for node in nodes if health[node].forwards and health[node].follows]
         if any(degraded & {(client, node), (node, client)} for node in working):
             access.obstacles[client] = Obstacle("cut-off")

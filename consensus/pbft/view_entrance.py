@@ -4,6 +4,8 @@ The new primary may be Byzantine, so a backup works out for itself what the view
 A NEW-VIEW names VIEW-CHANGEs and batches only by digest. It therefore stays in ``Entrance.entries``
 while the replica fetches the VIEW-CHANGEs, compares the proposals with what follows from them, and
 obtains the checkpoint and the batches. Only then is the view entered.
+
+Rule numbers refer to this package's README.md. *The invariants* are self-checks of the replica.
 """
 
 from __future__ import annotations
@@ -77,7 +79,8 @@ class Entrance:
 
     def receive(self, message: NewView) -> None:
         """Note a NEW-VIEW for the invariants, and handle it."""
-        # Of two NEW-VIEWs of one primary, either may rightly be dropped.
+        # The invariants require `offered` to be handled. But if this primary has a NEW-VIEW pending
+        # already, a correct replica may drop either of the two.
         self.offered = None if message.sender in self.entries else message
         self.on_new_view(message)
 
@@ -91,7 +94,8 @@ class Entrance:
         if not core.view <= message.view <= MAX_VIEW or (core.active and message.view == core.view):
             return
         if message.uncovered:
-            # A relay may have added the unsigned data, so it is no reason to accuse the primary.
+            # It has data that its signature doesn't cover. A relay may have added that, so drop the
+            # message without accusing the primary.
             return
         held = self.entries.get(message.sender)
         if held is not None and held.new_view.view >= message.view:
@@ -264,10 +268,12 @@ class Entrance:
             if not core.accepts_certificate("new-view", voters, not is_bogus):
                 self._refuse(entry.new_view, voters)
                 return
-            # The two differ only if an override has accepted a bogus NEW-VIEW.
+            # Use the offered proposals. They differ from the computed ones only if a subclass has
+            # overridden the check above.
             selection = Selection(selection.min_sequence, selection.proof, offered)
             if self._contradicts_history(entry.new_view.view, selection):
-                # O follows from V, so the culprits signed V or the decision (rule 34).
+                # The proposals follow correctly from the VIEW-CHANGEs, so the primary is not to
+                # blame. More than f validators must have signed false votes (rule 34).
                 core.halt(f"NEW-VIEW for {entry.new_view.view} contradicts what was executed")
                 return
             entry.selection = selection

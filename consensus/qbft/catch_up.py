@@ -2,7 +2,7 @@
 
 Replicas report in periodic STATUS messages what they hold. ``before`` and ``now`` are a peer's last
 two reports, and a vote is resent only if both lack it. ``view`` is QBFT's round, and ``Seals`` the
-quorum of COMMITs that proves a decision. The base class documents the hooks.
+quorum of COMMITs that proves a decision. Rule numbers refer to this package's README.md.
 """
 
 from __future__ import annotations
@@ -31,11 +31,14 @@ class CatchUp(catch_up.CatchUp[Seals]):
         return self.core.limits.heights_ahead
 
     def agrees(self) -> bool:
+        """Whether agreement on the current height has begun."""
         return self.core.view > 0 or self.core.agreement.current.proposal is not None
 
     def view_changes(self) -> int:
+        """Bit mask of the members whose ROUND-CHANGE this replica holds, and needn't get again."""
         core, held = self.core, self.core.agreement.current.changes.items()
-        # Without ``remember_round``, a sender may have forgotten its later round in a restart.
+        # A ROUND-CHANGE for a later round counts too, unless replicas forget their round when they
+        # restart (no ``remember_round``).
         if not core.options.remember_round:
             return mask_of(core.committee, core.agreement.current.changes_for(core.view))
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
@@ -55,16 +58,17 @@ class CatchUp(catch_up.CatchUp[Seals]):
         """Do nothing: QBFT peers resend all missing messages in response to STATUS."""
 
     def resend(self, before: Status, now: Status) -> None:
+        """Send a peer at the same height the ROUND-CHANGE, proposal and votes that it lacks."""
         core = self.core
         if not core.options.resend or not core.executed == now.executed == before.executed:
             return
         if core.options.gossip and self.is_my_turn(now):
             core.gossip.resend(before, now)
         current = core.agreement.current
-        own, proposal = current.own, current.proposal
+        own_change, proposal = current.own, current.proposal
         had_it = self.has_mine(now.view_changes) or self.has_mine(before.view_changes)
-        if own is not None and own.view >= now.view and not had_it:
-            core.send(now.sender, own)
+        if own_change is not None and own_change.view >= now.view and not had_it:
+            core.send(now.sender, own_change)
         same_round = before.view == now.view == core.view
         old = before.slots[0] if before.slots and same_round else NOTHING
         new = now.slots[0] if now.slots and same_round else NOTHING
@@ -91,6 +95,7 @@ class CatchUp(catch_up.CatchUp[Seals]):
         return self.core.agreement.decisions.get(sequence)
 
     def compare(self, certificate: Seals) -> None:
+        """Report any validator whose COMMIT in ``certificate`` conflicts with a stored one."""
         core, current = self.core, self.core.agreement.current
         held: list[Vote] = []
         if certificate.sequence == current.sequence and certificate.view in current.commits:

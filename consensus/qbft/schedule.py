@@ -1,8 +1,11 @@
 """Decides when a QBFT height's first round begins, and which block times are valid (rules 18, 22).
 
-By default a block is proposed as soon as there is work. Some options model Besu instead, where each
-block is timed from its parent's timestamp, and empty blocks keep an idle chain growing. Without any
-of these options, ``is_used`` is false.
+By default a block is proposed as soon as there is work. Some options model Besu, an Ethereum
+client, instead: each block is timed from its parent's timestamp, and empty blocks keep an idle
+chain growing. Without any of these options, ``is_used`` is false. Rule numbers refer to README.md.
+
+``core.clock_us`` is the wall clock that dates blocks, and ``core.now_us`` the monotonic time of
+timers.
 """
 
 from __future__ import annotations
@@ -27,6 +30,7 @@ class BlockSchedule:
         empty_us = core.options.empty_block_interval_us
         self._empty_us: Final = None if empty_us is None else max(empty_us, self._interval_us)
         self._lead_us: Final = core.options.max_clock_lead_us
+        """How far a block's time may be ahead of the clock; None if block times aren't checked."""
         self.is_used: Final = (
             core.options.strict_block_interval
             or not core.options.adaptive_timeout
@@ -43,8 +47,8 @@ class BlockSchedule:
         self._is_empty_due = False
 
     def follow(self, block_time_us: int | None) -> None:
-        """Schedule the next height from the last block's time. Use the current time instead if that
-        time is unknown, or if it lies in the future and block times aren't checked (rule 22)."""
+        """Schedule the next height from the last block's time. If that time is unknown, count from
+        now. Do the same if it lies in the future, unless block times are checked (rule 22)."""
         if not self.is_used:
             return
         core = self.core

@@ -1,9 +1,13 @@
 """The wrapper that turns an honest node into a Byzantine one.
 
-It passes the node's incoming events and outgoing effects through a *behaviour* (an attack, such as
-censoring). It also compares the node's own effects (``honest``) with those that were performed
-(``done``), and records the difference in ``touched``, so that a report can say whether and how the
-attack happened.
+The wrapper passes the node's incoming events and outgoing effects (messages, timers) through a
+*behaviour*: an attack, such as censoring. A behaviour with ``AS_PRIMARY`` acts only while its node
+leads. One with ``TAKES_LEAD`` belongs to a *coalition*, several validators that force view changes
+together. A behaviour has one timer of its own, its *alarm*.
+
+The wrapper also compares the effects that the node asked for (``honest``) with those that the
+behaviour let out (``done``). It records the difference in ``touched``, so that a report can say
+whether and how the attack happened.
 """
 
 from __future__ import annotations
@@ -47,7 +51,8 @@ class Byzantine:
         self.inner = inner
         self.behaviour = behaviour
         self.touched = Touched()
-        # An idle node may see no event for many seconds, so its host wakes a coalition at once.
+        # Whether the alarm is set. A coalition's starts out set, so that the host fires it at once.
+        # Otherwise an idle node might see no event, and so not attack, for many seconds.
         self._armed = behaviour.TAKES_LEAD
 
     @property
@@ -63,7 +68,8 @@ class Byzantine:
             due = behaviour.woken(event.now_us)
             if behaviour.TAKES_LEAD:
                 due += behaviour.outbound(event.now_us, self._steer(event.now_us))
-            # If anything is counted already, these may be delayed messages that were counted then.
+            # These may be messages that the behaviour delayed, and that were counted then. So count
+            # them only if the fault would otherwise seem to have had no effect.
             if not self.touched.counts:
                 self._count(True, [], due)
             self._record(event.now_us, [], due, is_ignored=False)
@@ -83,7 +89,7 @@ class Byzantine:
             getattr(event, "message", None), EntryRequest
         )
         if dropped_entry_request and behaviour.AS_PRIMARY and not behaviour.is_leader:
-            self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
+            self.touched.add(IGNORED)  # `_count` counts such a behaviour only while it leads
         self._count(was_delivered, effects, done)
         is_ignored = not was_delivered and (
             dropped_entry_request or behaviour.is_leader or behaviour.TAKES_LEAD
@@ -120,7 +126,7 @@ class Byzantine:
         at_us = self.touched.virtual_us(self.id, local_us)
         own_deeds.has_led = own_deeds.has_led or leads
         if is_ignored:
-            # For these behaviours, ignoring a request only serves the real attack.
+            # These behaviours ignore a request only to prepare their attack, such as equivocation.
             is_incidental = behaviour.CONFLICTS or behaviour.ONLY_DECEIVES_CLIENTS
             own_deeds.add("ignored", at_us, is_attack=not is_incidental, leads=leads)
         for _, message in sendings(done):
@@ -129,8 +135,8 @@ class Byzantine:
                 signer.add(
                     "conflicting", at_us, is_attack=True, leads=leads and signer is own_deeds
                 )
-        # A behaviour may send its own votes in place of the node's broadcasts, and do no harm. But
-        # the node sends a vote to a single peer only if that peer lacks it.
+        # A withheld broadcast may be harmless, since the behaviour may send its own votes instead.
+        # A withheld unicast always counts: the node sends one only to a peer that lacks it.
         lacked = [effect.message for effect in honest if isinstance(effect, Send)]
         for act, message in alterations(honest, done):
             is_attack = behaviour.is_attack(act, message)
@@ -138,7 +144,7 @@ class Byzantine:
                 own_deeds.add(act, at_us, is_attack=is_attack, leads=leads)
             accessories = behaviour.attacker.accessories
             if is_attack and any(member.id == message.sender for member in accessories):
-                # A member that lends its key takes part, even if it never sees the request.
+                # The message is signed with an accomplice's key, so the accomplice attacks too.
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
                 signer.add(act, at_us, is_attack=True, leads=False)
 
@@ -146,6 +152,7 @@ class Byzantine:
         """Update the fault's counters of ignored events and altered messages. ``heard`` says
         whether the event reached the honest node."""
         touched = self.touched
+        # `chances` tells a report whether the fault ever had an opportunity to act.
         if not touched.chances or not heard:
             leads = not self.behaviour.AS_PRIMARY or self.behaviour.is_leader
             touched.chances += leads

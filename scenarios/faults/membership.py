@@ -1,7 +1,9 @@
 """Faults that change the validator set (the *committee*), its keys or licences.
 
-They follow PBFT rules 26 to 28. A *verb* is a scenario's action, such as ``admit``; in a network
-that is already running, some of these faults are carried out as verbs.
+They follow rules 26 to 28 of consensus/pbft/README.md. The upper-case class attributes, such as
+``STEADY``, are explained in ``Fault``. A *primitive* is a basic action of the simulator, such as a
+restart; a change that only sends a transaction has none. A *verb* is a scenario's action, such as
+``admit``; in a network that is already running, some of these faults are carried out as verbs.
 """
 
 from __future__ import annotations
@@ -168,7 +170,8 @@ VERB_OF: Final = {"add-validator": "admit", "remove-validator": "expel", "revoke
 
 
 def verb_table(kind: str, fields: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields of the verb that a fault of ``VERB_OF`` means. Raises ``VerbError``."""
+    """Translates the ``fields`` of a fault in ``VERB_OF`` into those of its verb. Raises
+    ``VerbError`` for a field that the verb doesn't have."""
     verb = VERB_OF[kind]
     keys = {"node": verb, "proposer": "by", "by": "by", "city": "city"}
     meaning = f"in a running network, {kind} means `{verb}`"

@@ -1,9 +1,12 @@
-"""Checks that the unread columns of a data file can't change the meaning of its rows.
+"""Checks the columns of a user's data file, such as a CSV log of payments, that no reader uses.
 
-An unread column "Status", for example, may say that some payments were cancelled. A column is
-*accounted for* if its header is harmless, such as "Notes", or the file's options say what it means.
-Any other gets a warning in a scenario with ``schema = 1``; later schemas refuse the file with a
-question. A column that contradicts the default asset or unit is a question under every schema.
+Skipping such a column can be wrong: "Status", for example, may say that some payments were
+cancelled. A column is *accounted for* if its header is harmless, such as "Notes", or if the
+scenario's options for the file (``ignore``, ``where``, ``columns``) say what to do with it.
+
+Any other column raises ``OptionNeeded``, an error that asks the user what the column means. In the
+oldest format of scenario files (``schema = 1``), it only causes a warning. A column that seems to
+name another asset or unit than the one assumed for all rows is an error in every format.
 """
 
 from __future__ import annotations
@@ -38,8 +41,9 @@ def account_for(
 ) -> list[int]:
     """Check that a table's unread columns and section headings are harmless or ignored.
 
-    The reader has ``used`` some of them in its own way. The pattern ``harmless`` adds headers to
-    ``HARMLESS``. Return the indexes of the harmless columns. Raises ``OptionNeeded``.
+    ``columns`` are the fields that the caller can read, and ``used`` the headers of other columns
+    that it handles itself. ``harmless`` is a regular expression for further harmless headers.
+    Returns the indexes of the harmless columns. Raises ``OptionNeeded``.
     """
     chosen = {header_key(header) for header in (*used, *options.where)}
     unread = {n: header for n, header in table.unread.items() if header_key(header) not in chosen}
@@ -49,8 +53,11 @@ def account_for(
         if options.ignores(header):
             continue
         name, cells = words(header), [record.at(index) for record in table.records]
-        field = match(header, columns)  # another column is read as this field
+        # A column that matches a field is unread only if another column supplies that field. That
+        # is fine if the user chose the other one, or if this one only has names ("Payer name").
+        field = match(header, columns)
         is_replaced = field and (name.endswith(" name") or field[0].key in options.columns)
+        # Spreadsheets and pandas export row numbers in a column without a header.
         is_index = name in (f"column {index + 1}", "unnamed 0") and counts_rows(cells)
         is_harmless = HARMLESS.fullmatch(name) or (harmless and re.fullmatch(harmless, name))
         if not (is_harmless or is_replaced or is_index):
@@ -58,12 +65,12 @@ def account_for(
     headings = [record.section for record in table.records]
     if len(set(headings)) > 1 and SECTION not in (*chosen, *options.ignore):
         unused[SECTION] = headings
-    read = "".join(f"; {quoted(header)} is the {key}" for key, header in table.headers.items())
+    remark = "".join(f"; {quoted(header)} is the {key}" for key, header in table.headers.items())
     fields = [column for column in columns if column.key not in options.columns]
-    asked = {name: unused[name] for name in unused if name == SECTION or not options.ignores_rest}
-    if asked:
-        fields = possible_fields(fields, asked, table.headers, options)
-    question(asked, options, fields, read if columns else "")
+    to_ask = {name: unused[name] for name in unused if name == SECTION or not options.ignores_rest}
+    if to_ask:
+        fields = possible_fields(fields, to_ask, table.headers, options)
+    question(to_ask, options, fields, remark if columns else "")
     return [
         n for n, header in unread.items() if header not in unused and not options.ignores(header)
     ]
@@ -72,9 +79,10 @@ def account_for(
 def question(
     unused: Mapping[str, list[str]], options: Reading, fields: Iterable[Column], remark: str
 ) -> None:
-    """Report the ``unused`` columns (header -> cells), by a warning under schema 1.
+    """Ask the user what the ``unused`` columns (header -> cells) mean.
 
-    Later schemas raise ``OptionNeeded``, with the ``remark`` and with the ``fields`` as choices.
+    Raises ``OptionNeeded``, whose message includes ``remark`` and offers ``fields`` as possible
+    meanings. Under ``schema = 1``, it only adds a warning.
     """
     if unused and options.is_strict:
         text = f"nothing accounts for {listed(map(quoted, unused))}{remark}"
@@ -93,17 +101,18 @@ def _values(cells: Iterable[str]) -> list[str]:
 
 
 def refuse_contradictions(table: Table, options: Reading, home: str, *keys: str) -> None:
-    """Raises ``OptionNeeded`` if an unread column contradicts the default of all rows.
+    """Raises ``OptionNeeded`` if an unread column contradicts what is assumed for all rows.
 
-    It does if at least half its distinct values name another currency, asset or unit. ``keys``
-    selects which of these three to check; ``home`` is the default currency.
+    For example, all amounts are taken to be in the ``home`` currency, but an unread column says
+    "USD" and "EUR". At least half of the column's distinct values must disagree. ``keys`` selects
+    what is checked: "currency", "asset" or "unit" (a scale, such as millions).
     """
     unit, directory = table.units.get("amount", ""), options.directory
     stated = unit_of(unit, table.codes).currency if is_unit(unit, table.codes) else ()
     usual = {*(stated or next(iter(titles(table.remarks, table.codes).currencies), (home,)))}
     usual |= {options.defaults.get("currency") or options.defaults.get("asset", ""), ""}
 
-    def names_other(key: str, cell: str) -> bool:
+    def contradicts(key: str, cell: str) -> bool:
         if key == "unit":
             is_scale = len(cell) > 3 and is_unit(cell) and bool(SCALES.keys() & words(cell).split())
             return is_scale and "amount" not in options.units
@@ -118,7 +127,7 @@ def refuse_contradictions(table: Table, options: Reading, home: str, *keys: str)
         cells = [] if options.ignores(header) else [record.at(index) for record in table.records]
         values = _values(cells)[:_SAMPLED]
         for key in (field for field in keys if field not in table.headers):
-            contrary = [value for value in values if names_other(key, value)]
+            contrary = [value for value in values if contradicts(key, value)]
             if contrary and 2 * len(contrary) >= len(values):
                 text = f"{quoted(contrary[0])} in the column {quoted(header)} may be the {key}"
                 question = meanings_needed(text, {header: cells}, [Column(key, ())])

@@ -1,12 +1,16 @@
 """Finds the *newcomers*: parties and nodes that join during a run, by the scenario's actions
 (*verbs*) ``onboard`` and ``admit``.
 
-Nothing that shapes the start of a run may depend on them. A verb that is typed into a running
-network then leaves the past unchanged, so the saved scenario replays the same run.
+The start of a run must not depend on its newcomers. A user can then type such a verb into a running
+network without changing the past, and the saved scenario replays the same run.
 
-A former validator restarts with a new key. A new firm's client is called ``NAME.desk``, because the
-firm may later get a node. In a ``partition``, a new node and its client join the unlisted
-validators. The selector ``random:`` never picks a newcomer.
+Other modules follow these conventions for newcomers:
+
+- A former validator restarts with a new key.
+- A new firm's client is called ``NAME.desk``, so that ``NAME`` stays free for a node of that firm.
+- In a ``partition``, a new node and its client are on the side of the validators that no group
+  lists.
+- A fault that picks its nodes with ``random:`` never picks a newcomer.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ from scenarios.verbs.table import GOVERNANCE
 from scenarios.workload.verbs import Verbs
 
 _subjects: Final = attrgetter(*GOVERNANCE)
+"""Returns a verb's fields for governance, such as ``admit``; each names a party or is None."""
 
 
 class Newcomer(NamedTuple):
@@ -46,11 +51,12 @@ class Entrants(NamedTuple):
 
     parties: dict[str, Newcomer]
     nodes: dict[str, Validator]
-    """The nodes that ``admit`` starts, also for parties of genesis."""
+    """The nodes that ``admit`` starts. Their parties may be new, or exist since genesis."""
 
 
 def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
-    """Yield the well-formed verbs that change parties, licences or validators."""
+    """Yield the verbs that change parties, licences or validators. The scenario may not be valid
+    yet, so skip those that failed to parse (are not ``whole``)."""
     for _, workload in entries("workload", scenario.workload, Verbs):
         for _, verb in entries("steps", workload.steps, Verb):
             if any(_subjects(verb)) and whole(verb):
@@ -58,8 +64,10 @@ def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
 
 
 def newcomers(scenario: Scenario) -> Entrants:
-    """The newcomers, as the first verb about each describes it. Without a ``city``, an investor is
-    where its custodian is, and a node where its party is, or else beside the first validator."""
+    """Returns the newcomers, each as the first verb about it describes it.
+
+    If that verb gives no ``city``, an investor is placed in its custodian's city. A node is placed
+    in its party's city, or else in that of the first validator."""
     entrants = Entrants({}, {})
     verbs = [verb for verb in governance_verbs(scenario) if verb.onboard or verb.admit]
     if not verbs or not seats(scenario) or not whole(scenario.validators):
@@ -103,7 +111,7 @@ def all_ledger_nodes(scenario: Scenario) -> list[Validator]:
 
 
 def without_business(scenario: Scenario) -> Scenario:
-    """The scenario with no workload but the verbs that change parties, licences or validators, on
-    which a fault may rely."""
+    """Returns the scenario without payments and trades. Only the governance verbs stay, because a
+    fault may name a party or node that they add."""
     verbs = tuple(governance_verbs(scenario))
     return replace(scenario, workload=(Verbs(steps=verbs),) if verbs else ())

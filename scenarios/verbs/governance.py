@@ -1,14 +1,15 @@
-"""Predicts the parties, licences and validators that a governance verb will find on the ledger.
+"""Helps to turn a scenario's governance verbs into transactions, before the run starts.
 
 *Verbs* are the actions in a scenario. Governance verbs, such as ``onboard``, ``license`` and
-``admit``, change who takes part; the *register* is the state that they change. A verb's *subject*
-is the party that it is about, a *seat* is a place in the validator set, and a *stage* is one of the
-verb's transactions. Ledger roles: ``sbp`` is the central bank, ``pvara`` the licensor, ``dealer`` a
-bank and ``vasp`` an exchange.
+``admit``, change the *register*: the ledger's parties, licences and validators. ``Governance``
+predicts the register that each verb will find. A verb's *subject* is the party that it is about, a
+``Part`` is one of its transactions, and a *seat* is a place in the validator set. Ledger roles:
+``sbp`` is the central bank, ``pvara`` the licensor, ``dealer`` a bank and ``vasp`` an exchange.
 
-The planner can't know which earlier verbs will fail. So a verb gets every stage that its subject
-may lack, and every co-signer that may have a seat. When a stage is due, ``is_needless`` decides
-from the ledger whether it is sent. A verb that failed half-way can therefore simply be repeated.
+The prediction may be wrong, because earlier verbs can fail. So a verb is planned with every
+transaction that might be needed, and with every co-signer that might be a validator. During the
+run, ``is_needless`` looks at the real ledger and skips the transactions that are not needed. A verb
+that failed half-way can therefore simply be repeated.
 """
 
 from __future__ import annotations
@@ -45,12 +46,14 @@ class Governance:
         self.changes: Final[list[PlannedChange]] = []
         """The changes of the register that all workloads and faults plan, in order of time."""
         for change in sorted(surroundings.changes, key=attrgetter("at_us")):
-            # Steps of one instant race, so a verb can rely only on an earlier registration.
+            # Transactions that are sent at the same time may execute in any order. So a new party
+            # counts as registered only a microsecond later.
             delay_us = 1 if isinstance(change.body, tx.PartyRegister) else 0
             self.note(change._replace(at_us=change.at_us + delay_us))
 
     def note(self, change: PlannedChange) -> None:
-        """Take account of a planned transaction, unless its sender can't have the right."""
+        """Add a planned transaction to the prediction. Ignore it if the ledger is sure to refuse
+        its sender, such as a change of licence that doesn't come from the licensor."""
         at_us, sender, body = change.at_us, change.sender, change.body
         if change.fault is None:
             if isinstance(body, tx.LicenceSet) and self._names.roles.get(sender) != "pvara":
@@ -69,12 +72,14 @@ class Governance:
         """Take account of a verb that begins at ``at_us``."""
         if verb.move:
             move = self.move(verb, at_us)
-            # A firm without a licence can open no account, so the customers' names stay.
+            # A `move` takes an investor to another custodian. An exchange without a licence can't
+            # open accounts, so the investor's name then keeps referring to its old ones.
             is_bank = self._names.roles[move.to] == "dealer"
             if is_bank or self._predict(at_us).licence(move.to) == "LICENSED":
                 self._names.add_move(move)
             return
-        # An `admit` may miss its deadline after the vote, and the node then has its seat anyway.
+        # Count even a verb that expects E_DEADLINE: an `admit` may time out after its vote has
+        # passed, and the node is then a validator anyway.
         may_succeed = verb.expect_code in (None, "", OK, ANY_CODE, E_DEADLINE)
         if verb.admit and verb.admit in self._predict(at_us).members:
             may_succeed = False
@@ -143,6 +148,7 @@ class Governance:
         return Part(sender, body, cosigners)
 
     def move(self, verb: Verb, at_us: int) -> Move:
+        """Returns the change of custodian that a ``move`` verb states."""
         subject, to = self.party(verb.subject, "move"), self.party(str(verb.to), "to")
         return Move(at_us, self._names.move_count, subject, to, bool(verb.typed))
 
@@ -160,7 +166,7 @@ class Governance:
     # Rules
 
     def rules_before(self, at_us: int) -> int:
-        """The version of the ledger's rules that the steps before a time are to put in force."""
+        """Returns the predicted version of the ledger's rules just before ``at_us``."""
         return self._predict(at_us - 1).rules_version
 
     def upgrade(self, version: int, party: str, at_us: int) -> Part:
@@ -190,10 +196,11 @@ class Governance:
 
 
 def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: bool) -> bool:
-    """Whether a verb passes over one of its transactions, given the ledger's own ``register``.
+    """Whether to skip one of a verb's transactions, because the real ``register`` doesn't need it.
 
-    ``is_begun`` tells whether the verb has sent any. A verb that has nothing to do still sends the
-    transaction that states its aim, so that the ledger gives the reason for refusing it.
+    ``is_last`` marks the verb's last transaction, and ``is_begun`` tells whether the verb has sent
+    any. If all earlier ones were skipped, the last is always sent, so that the verb gets a result
+    from the ledger, with the reason for a refusal.
     """
     if is_last and not is_begun:
         return False

@@ -1,11 +1,12 @@
-"""Ties the coupons of a trade to the day for which it is priced.
+"""Makes sure that the buyer in a planned bond trade gets the coupons that the price includes.
 
-The buyer of a bond gets a coupon only if the trade is made by the coupon's *record date*, and the
-price reflects that. For a trade without a date, the ledger goes by the day on which the buyer
-accepts. A fault can put that day on the other side of a record date, while the cash stays as it was
-planned. A trade at that risk therefore states its day as ``settlement_date``, and the ledger passes
-the coupon on to the party that paid for it (a *market claim*). Every other trade stays undated, so
-that it doesn't depend on the opening of its day.
+The buyer gets a coupon only if the trade is made by the coupon's *record date*, and the planned
+price assumes a certain day. A fault may delay the trade past a record date. The buyer would then
+pay for a coupon that goes to the seller.
+
+To prevent this, a trade that might cross a record date states its planned day as
+``settlement_date``. The ledger then passes the coupon on to the party that paid for it (a *market
+claim*). Other trades get no date, because a dated trade must wait until its business day is opened.
 """
 
 from __future__ import annotations
@@ -29,22 +30,22 @@ def with_price_day(
     is_ordered: bool = True,
     lead_us: int = 0,
 ) -> tuple[DvpPropose, datetime.date | None]:
-    """The proposal of a trade that is priced for the time ``at_us``, and its business day.
+    """Returns ``proposal``, dated if necessary, and the business day of its planned time ``at_us``.
 
     The day is None if the trade has no coupons, or if the plan doesn't know the ledger's date.
     ``lead_us`` is how long before ``at_us`` the buyer is to accept.
     """
     series = _coupon_series(surroundings, proposal)
-    # A failure that a search saved under these releases must replay with the same bytes.
+    # These releases dated no trades, and scenarios that they saved must replay byte for byte.
     omits_date = surroundings.as_release in ("0.13.0", "0.14.0")
     if series is None or not surroundings.knows_date(at_us) or omits_date:
         return proposal, None
     days, day = surroundings.days, surroundings.date_at(at_us)
-    # An ordered trade waits until its day is open. One with `wait = false` may find the ledger on
-    # any earlier day.
+    # Find the days on which the trade could be made. An ordered trade waits for its planned day to
+    # open. An unordered one (`wait = false`) may execute while the ledger is on any earlier day.
     earliest = surroundings.date_at(at_us - lead_us) if is_ordered else days.first
     latest = days.date_of(days.number_at(proposal.deadline_us))
-    # A pause of the ledger then extends the deadline, by any length of time.
+    # Under this policy, a pause of the ledger extends the deadline, by any length of time.
     if surroundings.genesis.policies.deadlines_while_paused == "stop":
         latest = datetime.date.max
     if spans_record_date(series, days.closed, earliest, latest):

@@ -27,11 +27,11 @@ from scenarios.verbs.prices import cost
 from scenarios.verbs.register import PlannedChange
 
 FIXINGS_US: Final = 1_500_000
-"""The time after a day's opening by which workloads have fixed its rates and prices."""
+"""Workloads publish a day's exchange rates and prices within this time after the day opens."""
 
 
 class Topology(msgspec.Struct, frozen=True, kw_only=True):
-    """The network that newcomers join."""
+    """The initial network, which verbs need to know in order to add a validator or a party."""
 
     nodes: Collection[str] = ()
     """The ids of the validators and observers that run from the start."""
@@ -50,13 +50,14 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     days: Timetable
     hours: OpeningHours | None
     attested: Collection[object]
-    """The ids of the series for which a workload states what the vault attests."""
+    """The commodity series whose stock in the vault another workload already attests."""
     scripted_reports: Sequence[PlannedChange]
     """The VAULT_REPORT transactions of scripts."""
     open_days: int
     """The number of business days that workloads open."""
     stray_opening_us: int | None
-    """The first time at which a script opens a business day out of step with ``days``, if any."""
+    """When a script first opens a business day that doesn't match ``days``. From then on, the
+    ledger's date can't be predicted. None if no script does so."""
     fixes_price: Callable[[str, int], bool]
     """Tells whether a workload fixes the price of a commodity on a business day."""
     prices: Mapping[str, Decimal]
@@ -65,16 +66,16 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     """Whether debt without a price may be sold at face value."""
     keys: Keys
     changes: Sequence[PlannedChange]
-    """The changes of parties, licences and seats that faults and other workloads plan."""
+    """The changes of parties, licences and validators that faults and other workloads plan."""
     country: str
     """The country of a new party that states none."""
     topology: Topology
     as_release: KeptRelease | None
     """The earlier release of chainsim whose planning must be reproduced, if any."""
     foreseen_steps: Callable[[], Iterable[PlannedChange]]
-    """Lists the transactions of the file's verbs, faults and ordered scripted steps."""
+    """Lists the transactions whose order is known: those of verbs, faults and ordinary scripts."""
     unordered_steps: Callable[[], Iterable[PlannedChange]]
-    """Lists the scripted transactions with ``wait = false``."""
+    """Lists the scripted transactions with ``wait = false``, which don't wait for earlier ones."""
 
     def cost(
         self, series: Series, quantity: int, price_e4: Fraction | int, day: datetime.date

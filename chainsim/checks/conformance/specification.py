@@ -1,4 +1,12 @@
-"""Checks every step of every honest validator against ``chainsim.checks.pbft_specification``."""
+"""Checks every step of every honest validator against an executable specification of PBFT.
+
+This module is the adapter: it translates each record of the run's trace into a call of
+``chainsim.checks.pbft_specification``. Such a call returns a ``fault``: the text of the rule that
+the step breaks, or "" if the step is allowed. Omitted answers are found by ``Reminders``.
+
+A validator's step appears in the trace only once its disk write is durable, so a later incoming
+message may be traced before it. ``ArrivalOrder`` holds such messages back until the step appears.
+"""
 
 from __future__ import annotations
 
@@ -55,9 +63,9 @@ from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
 
 _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
-_NAMES: Final[dict[type[Record], Iterable[str]]] = {
+_TYPE_FILTERS: Final[dict[type[Record], Iterable[str]]] = {
     Signed: GUARDED,
-    # Types of messages whose sending means more than their ``Signed`` record says.
+    # For other types of message, the ``Signed`` record says all that the specification needs.
     Sent: (COMMIT, *SENT_TYPES),
 }
 
@@ -114,6 +122,7 @@ class FollowsSpecification(Check):
         context.roster.on_turn.append(self._release)
 
     def _declared_primary(self, epoch: int, members: tuple[str, ...], view: int) -> str:
+        """Returns the primary of ``view`` in a user's protocol that has its own rule for that."""
         committee = self.context.committee.keyless_successor(epoch, members)
         return self.context.protocol.leader_of(committee, view)
 
@@ -142,7 +151,7 @@ class FollowsSpecification(Check):
             Confirmed: self._confirmed,
         }
         for kind, read in readers.items():
-            recorder.subscribe(kind, read, _NAMES.get(kind, ()))
+            recorder.subscribe(kind, read, _TYPE_FILTERS.get(kind, ()))
 
     def _judge(self, record: Record, sequence: int, fault: str) -> None:
         """Count a step. ``fault`` is the specification's objection, or empty if it allows it."""
@@ -172,12 +181,13 @@ class FollowsSpecification(Check):
             tracked.order.withheld()
 
     def _published(self, tracked: _Tracked) -> None:
-        """Process the received messages that were buffered until the latest step was traced."""
+        """Note that a step was traced, and process the messages that were held back for it."""
         if tracked.order.waiting:
             self._read_late(tracked.node, tracked.order.published())
 
     def _read_late(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
         for arrival in arrivals:
+            # Processing a message may end the check, which empties `_tracked`.
             if self._tracked:
                 self._receives(node, arrival)
 
@@ -259,7 +269,7 @@ class FollowsSpecification(Check):
             return
         node = tracked.node
         if record.state == "down":
-            node.stopped = True  # the crash may have undone its answers
+            node.stopped = True  # it owes no answers, since the crash may have lost them
             self._read_late(node, tracked.order.ended())
         if record.state == "up":
             node.restarted()
@@ -286,7 +296,8 @@ class FollowsSpecification(Check):
         self._facts.submitted.add(record.digest)
 
     def _confirmed(self, record: Confirmed) -> None:
-        # A client trusts an entry node, so that result doesn't follow rule 31.
+        # A client must wait for f + 1 equal replies (rule 31), unless it asks through a single node
+        # that it trusts (`via`).
         if self._is_checked_client(record.node) and record.via is msgspec.UNSET:
             fault = self._specification.confirms(record.node, record.number, record.result)
             self._judge(record, 0, fault)
@@ -321,8 +332,8 @@ class FollowsSpecification(Check):
             translation = self._translated.view_change(message)
             self._judge(record, 0, self._specification.sends_view_change(node, translation))
         elif kind == NEW_VIEW:
-            order = self._translated.new_view(message)
-            self._judge(record, 0, self._specification.sends_new_view(node, order))
+            new_view = self._translated.new_view(message)
+            self._judge(record, 0, self._specification.sends_new_view(node, new_view))
 
     def _receives(self, node: Validator, record: Arrived) -> None:
         message: Any = record.message

@@ -53,9 +53,9 @@ class Bounds:
         self._delays: dict[tuple[NodeId, Queue], list[tuple[int, int, int]]] = {}
         """The recorded delays of each queue as (until, since, delay), sorted by ``until``."""
         self._link_faults = [(-1, 0, 0)]
-        """(from when, latency, loss) that faults impose on the worst usable link."""
+        """The history of the worst usable link under faults: (from when, latency, loss)."""
         self._shared_faults = [(-1, 0, 0)]
-        """Like ``_link_faults``, without the links of clients that the faults select."""
+        """The same history, but ignoring faults that are aimed at single clients."""
         self._lost = Lost(-1, "", 0)
 
     @property
@@ -75,7 +75,8 @@ class Bounds:
         return 4 * self.timeout_us + self.repair_us
 
     def delayed(self, record: Delayed) -> None:
-        """Note a delay in a queue. Its end is extended if needed, to keep the list sorted."""
+        """Note that a work item waited in a node's queue. Its end time is raised to that of the
+        previous entry if it is earlier, so that the list stays sorted."""
         known = self._delays.setdefault((record.node, record.queue), [])
         until_us = max(record.until_us, known[-1][0] if known else 0)
         known.append((until_us, record.since_us, record.delay_us))
@@ -93,7 +94,8 @@ class Bounds:
         return self._link_faults[-1][1]
 
     def loss_ppm(self, since_us: int) -> int:
-        """The share of all messages that links lose, if they have lost any since ``since_us``."""
+        """The share of messages that the network drops by itself: the measured share if it has
+        dropped any since ``since_us``, and else the configured one."""
         is_recent = self._lost.at_us >= max(0, since_us)
         return self._lost.share_ppm if is_recent else self._context.loss_ppm
 
@@ -117,6 +119,7 @@ class Bounds:
 
     def record_lag_us(self, node: NodeId, since_us: int) -> int:
         """The longest time from a step of the node to its trace record."""
+        # Very short delays are not recorded (see `DELAY_RESOLUTION`), so allow for some of those.
         return self.processing_us(node, since_us) + 4 * self.min_timeout_us // DELAY_RESOLUTION
 
     def conditions(
@@ -139,12 +142,14 @@ class Bounds:
             ),
             default=self.processing_us("", since_us),  # an unknown node has the configured costs
         )
-        local_us += self.queue_us("", "link", since_us, by_us)  # blocked streams of ordered links
+        # The pseudo-node "" has the waits behind an earlier message on a link that keeps order.
+        local_us += self.queue_us("", "link", since_us, by_us)
         return Conditions(latency_us + local_us, _delivery_ppm(self.loss_ppm(since_us), fault_ppm))
 
     def imposed(self, since_us: int) -> Conditions:
-        """The worst delay and delivery rate that settings and faults caused since ``since_us``,
-        without the queues and their overflows, which a protocol can cause itself."""
+        """The worst delay and delivery rate that settings and faults caused since ``since_us``.
+        Unlike ``conditions``, this ignores queues, because a buggy protocol may have filled
+        them."""
         latency_us, loss_ppm = self._worst_link(since_us)
         return Conditions(
             latency_us + self.processing_us("", since_us),
@@ -152,7 +157,8 @@ class Bounds:
         )
 
     def understates_loss(self, since_us: int) -> bool:
-        """Whether links lost more messages since ``since_us`` than the bounds count."""
+        """Whether the loss since ``since_us`` exceeded ``MAX_LOSS_PPM``, so that the bounds are too
+        short."""
         _, fault_ppm = self._worst_link(since_us)
         return (PPM - self.loss_ppm(since_us)) * (PPM - fault_ppm) < PPM * (PPM - MAX_LOSS_PPM)
 
@@ -170,9 +176,10 @@ class Bounds:
         return max((self.queue_us(node, "requests", since_us, by_us) for node in nodes), default=0)
 
     def needed_timeout_us(self, conditions: Conditions, blocks: int = 1) -> int:
-        """The time that an honest leader may need to serve a request ``blocks`` blocks from now. It
-        allows for a full window or a new view, and for two status intervals to resend lost
-        messages."""
+        """The time that an honest leader may need to serve a request ``blocks`` blocks from now.
+
+        It allows one extra round of messages, in case the window is full or a view has just begun.
+        If messages are lost, it adds two status intervals for resending them."""
         parameters, steps_us = self._parameters, STEPS * conditions.step_us
         needed_us = max(parameters.block_interval_us, steps_us) + blocks * steps_us
         if self._context.conduct.paces_full_blocks:

@@ -1,13 +1,13 @@
-"""Finds honest validators that hold proof of equivocation and don't report it (PBFT rule 33, QBFT
-rule 15).
+"""Finds honest validators that hold proof of equivocation and don't report it.
 
-A validator needs no evidence to decide a block, so no other check notices if evidence is lost. This
-part of the liveness check keeps its own list of the proposals and votes that each validator has
-processed. It reads only the replica's view and window: a message outside them need not be reported,
-because a replica with bounded memory may drop it.
+A validator that receives two conflicting signed votes must report their signer (rule 33 of
+consensus/pbft/README.md, rule 15 for QBFT). Blocks are decided without such reports, so no other
+check notices a missing one. This part of the liveness check therefore keeps its own list of the
+proposals and votes that each validator has processed. Only messages for the replica's current view
+and window of sequence numbers count, because a replica with bounded memory may drop the others.
 
-A *variant* is a user's subclass of the PBFT or QBFT replica that chainsim ships. Its ``handle``
-method may delay a message before it calls the shipped ``handle``, so it gets a grace period.
+A *variant* is a user's subclass of the built-in (*shipped*) PBFT or QBFT replica. It may hold a
+message back before it passes it to the shipped ``handle`` method, so it gets a grace period.
 """
 
 from __future__ import annotations
@@ -52,12 +52,12 @@ class _Receiver:
     """The messages of Byzantine signers that one validator has processed since its boot."""
 
     digests: dict[VoteKey, Digest] = field(default_factory=dict)
-    """The first digest under each key above the checkpoint ``stable``."""
+    """The first digest received for each vote above ``stable``, the stable checkpoint."""
     stable: Sequence = 0
     conflicts: dict[VoteKey, int | None] = field(default_factory=dict)
-    """The conflicts that the validator must report, each with the number of its disk writes that
-    must be durable before the trace shows the report. That number is None until the next message
-    arrives."""
+    """The conflicts that the validator must report. A report leaves only once earlier disk writes
+    are durable, so the value is the number of writes to wait for. It is None until the next
+    message arrives, whose record tells that number."""
     put_aside: dict[VoteKey, Finding | None] = field(default_factory=dict)
     """The messages that a variant has not passed on to the shipped ``handle``. The value is the
     violation to report if the variant never does, or None while there is no conflict."""
@@ -100,6 +100,7 @@ class LostEvidence(Rules):
         return list(first.values())
 
     def pending(self, end: RunEnd) -> Iterator[Pending]:
+        """Yield the reports that variants still owe at the end, within their grace period."""
         grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
         for node, receiver in self._receivers.items():
             for finding in filter(None, receiver.put_aside.values()):
@@ -116,7 +117,7 @@ class LostEvidence(Rules):
                 receiver.put_aside.setdefault(key, None)
         for key in map(VoteKey.of, passed_on):
             if key in receiver.put_aside:
-                # The replica may have left the view meanwhile, so its duty is no longer known.
+                # The replica may have changed view since, and then needn't report this conflict.
                 del receiver.put_aside[key]
                 receiver.digests.pop(key, None)
                 receiver.conflicts.pop(key, None)
@@ -176,7 +177,7 @@ class LostEvidence(Rules):
         return bool(core.active)
 
     def _require_reports(self, receiver: _Receiver, record: Arrived) -> None:
-        """Judge the conflicts whose reports no longer wait for the disk (rule 23)."""
+        """Record a violation for each unreported conflict whose disk writes are now durable."""
         for key, written in list(receiver.conflicts.items()):
             if written is None:
                 receiver.conflicts[key] = record.written

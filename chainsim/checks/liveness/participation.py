@@ -7,9 +7,10 @@ not vote in earlier views (rule 12). A leader that signs two conflicting NEW-VIE
 validator from voting in that view.
 """
 
-# That time limit is the *rejoin bound*, and a member that misses it is *absent*. A *chance* is a
-# block for which every member could have voted. The *status interval* is the period of the STATUS
-# heartbeat, which makes peers resend lost messages.
+# A member that misses that time limit is *absent*. One that lags behind the chain, but within the
+# limit, is *trailing*, which only causes a warning. A *chance* is a block for which every member
+# could have voted. The *status interval* is the period of the STATUS heartbeat, which makes peers
+# resend lost messages. Rule numbers refer to consensus/pbft/README.md.
 
 from __future__ import annotations
 
@@ -50,7 +51,8 @@ class Participation(ClusterCheck):
         deciding = context.protocol.votes[-1].TYPE
         self.names = (deciding, "halted", TRANSFER, "new-view-entered", "epoch-entered", NEW_VIEW)
         if not context.conduct.adapts_timeout:
-            # A fixed round 0 can be too short for a distant member, which then only asks to leave.
+            # With a fixed time-out, a distant member may never vote in time. Its requests to change
+            # the round then count as taking part.
             self.names += context.protocol.moves
         self._voted: dict[NodeId, tuple[Sequence, int]] = {}
         """Height and time of each member's highest vote of the final phase, such as COMMIT."""
@@ -64,17 +66,18 @@ class Participation(ClusterCheck):
         self._halted: dict[NodeId, str] = {}
         """Validators that never vote again, with the cause (rules 11, 25 and 33)."""
         self._opened: dict[tuple[int, View, NodeId], set[bytes]] = {}
-        """The NEW-VIEWs that each Byzantine validator sent, by epoch and view."""
+        """(epoch, view, Byzantine sender) -> the digests of the NEW-VIEWs that it sent."""
         self._transfer_us: dict[NodeId, int] = {}
         profile = profile_of(context.protocol)
         self._diagnosis: Final = profile.diagnosis(self.cluster, profile.causes)
         self._absent: dict[NodeId, tuple[Deadline, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
-        """For each member, the first block that it missed in its last overdue silence."""
+        """For each member that has missed its time limit, the first block that it didn't vote
+        for."""
         self._trailing: dict[NodeId, str] = {}
-        """The members that trailed the latest block by longer than a fast network allows, each
-        with any known cause. Slow links or hardware extend the bound, so this is no violation."""
+        """The members that lag behind the chain, each with a remark on the cause. This is no
+        violation, because slow links or hardware extend their time limit."""
         self.cluster.before_block.append(self._on_block)
         context.roster.on_turn.append(self._on_turn)
 
@@ -90,6 +93,7 @@ class Participation(ClusterCheck):
             self._missed.pop(node, None)
 
     def _on_agreed(self, record: Agreed) -> None:
+        """Count an empty block, whose votes the simulator skips, as a vote of every member."""
         self._voted |= dict.fromkeys(self._members(), (record.sequence, record.at_us))
         self._missed.clear()
 
@@ -123,6 +127,7 @@ class Participation(ClusterCheck):
             self._newest, self._newest_us = self._view_of(node), record.at_us
 
     def _on_block(self, record: Executed) -> None:
+        """Note who has not voted for a newly decided block, and who is thereby absent."""
         height, now_us = record.sequence, record.at_us
         committee = self.cluster.connectivity.committee
         for node in list(self._missed):
@@ -155,8 +160,8 @@ class Participation(ClusterCheck):
                         self._absent[node] = absence, self._voted.get(node, (0, 0))[0], observation
 
     def _note_trailing(self, now_us: int, latest_us: int) -> None:
-        """Record the lagging validators that could have fetched their next block before
-        ``latest_us``."""
+        """Record as trailing the members that still lack a block, although the block existed and
+        they were connected before ``latest_us``."""
         cluster, before, self._trailing = self.cluster, self._trailing, {}
         for node in self._missed:
             since_us = cluster.block_us.get(cluster.validators[node].height + 1, now_us)
@@ -212,8 +217,8 @@ class Participation(ClusterCheck):
         return min((at_us for at_us in times if at_us is not None), default=None)
 
     def _absence(self, node: NodeId, since_us: int, *, with_leader: bool) -> Deadline | None:
-        """The period within which a silent validator must take part again; None if it is cut off or
-        in a later view than the others."""
+        """Returns the period within which a silent validator must take part again. Returns None if
+        it is excused: it is cut off, or in a later view than the others."""
         able_us = self._connected_since(node, with_leader=with_leader)
         if able_us is None or self._view_of(node) > self._newest:
             return None
@@ -244,9 +249,9 @@ class Participation(ClusterCheck):
     def pending(self, end: RunEnd) -> Iterator[Pending]:
         cluster = self.cluster
         for node, absence in self._behind(end.nodes):
-            # A correct member needs a moment to hear of a view, or longer if it was away when the
-            # view began. The test kit's ``settle()`` waits for the events that are yielded here,
-            # and should not wait for a member that has had no chance yet.
+            # The test kit's ``settle()`` waits for the events that are yielded here. So yield one
+            # only if the member has had a chance to catch up: either it was connected when the view
+            # began and a block has followed, or it has had time to get the lost messages again.
             was_passed_by = absence.since_us == self._newest_us < cluster.block_us[cluster.top]
             had_chance = was_passed_by or absence.since_us + cluster.bounds.repair_us < end.at_us
             if had_chance and end.at_us <= absence.due_us:
@@ -303,6 +308,7 @@ class Participation(ClusterCheck):
         }
 
     def empty(self) -> str:
+        """Says why the run allows no verdict; empty if it allows one."""
         for node, (first, _) in self._missed.items():
             if self._first_missed.get(node) == first:
                 return f"{node} hasn't voted since block {first}, but too few followed to tell why"
@@ -317,5 +323,6 @@ class Participation(ClusterCheck):
         return "" if voters else self.say("faults affect every quorum, or its primary")
 
     def held(self) -> str:
+        """Says what was checked, for the report of a run without a violation."""
         count = len(self._expected_voters())
         return "; ".join([f"{count} validators took part to the end", *self._exemptions()])

@@ -1,14 +1,16 @@
 """Freezes, bars and licence restrictions are enforced, and frozen value stays frozen.
 
-A legal order freezes or seizes exactly what it names, and only the issuing authority lifts it. A
-frozen quantity falls only by UNFREEZE, forced transfer or redemption. Its coupons and redemption
-cash are frozen too. Only a forced transfer or redemption debits a frozen account. A party that the
-licensor has barred (PARTY_BAR) can still receive coupons and redemptions and withdraw cash and
-metal, but can't send or receive anything else. If an exchange (role "vasp") may not hold client
-assets, its clients' balances rise only by coupons and redemptions. A ledger policy may also let
-trades settle that were fully reserved before the exchange's suspension (ledger invariants 7 and 8).
+- An order freezes or seizes exactly what it names, and only the issuing authority lifts it.
+- A frozen quantity falls only by UNFREEZE, forced transfer or redemption. Its coupons and
+  redemption cash are frozen too. Only a forced transfer or redemption debits a frozen account.
+- A barred party (PARTY_BAR) can still receive coupons and redemptions, and withdraw cash and metal,
+  but can't send or receive anything else.
+- If an exchange (role "vasp") may not hold client assets, its clients' balances rise only by
+  coupons and redemptions. A ledger policy may also let trades settle that were fully reserved
+  before the exchange's suspension (ledger invariants 7 and 8).
 
-Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+The audit replays each transaction (``step``) on ``books``, its own copy of the ledger's state. Each
+function in ``RULES`` does so for one transaction type. It yields *objections* (reasons why the
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
@@ -39,7 +41,7 @@ from nodes.ledger.transactions import (
 
 UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
 """Transaction types that may reduce a frozen quantity."""
-TAKES_OUT: Final = ("FORCED_TRANSFER", "REDEEM")
+MAY_DEBIT_FROZEN: Final = ("FORCED_TRANSFER", "REDEEM")
 """Transaction types that may debit a frozen account."""
 OWED_BY_ISSUERS: Final = ("COUPON_PAY", "REDEEM")
 OUTSIDE_THE_MARKET: Final = (*OWED_BY_ISSUERS, "FORCED_TRANSFER", "CASH_BURN", "COMMODITY_REDEEM")
@@ -55,6 +57,7 @@ class Restraints(MoneyProperty):
     phrase = "frozen or protected assets moved"
 
     def on_postings(self, step: AuditStep) -> Iterator[Words]:
+        """Yield a violation for each balance change that a freeze, bar or licence forbids."""
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
         changes: dict[tuple[str, str], int] = {}
@@ -63,8 +66,8 @@ class Restraints(MoneyProperty):
         is_escape, body = False, step.body
         if isinstance(body, ForcedTransfer) and body.order == "move":
             source, target = books.accounts.get(body.source), books.accounts.get(body.target)
-            is_own = source and target and source.owner == target.owner
-            is_escape = bool(is_own) and not books.is_frozen(body.target)
+            has_one_owner = source and target and source.owner == target.owner
+            is_escape = bool(has_one_owner) and not books.is_frozen(body.target)
         for posting in step.receipt.postings:
             account, asset = place = posting.account, posting.asset
             changes[place] = changes.get(place, 0) + posting.delta
@@ -73,13 +76,14 @@ class Restraints(MoneyProperty):
                 if is_escape or type_name not in UNFREEZES or redeemed not in (None, asset):
                     what = "takes {} that is frozen in {}"
                     yield Text(what, books.shown(-posting.delta, asset), account)
-        for income in step.income:  # withheld tax is exempt, as the coupon itself is
+        # Tax that is withheld from a coupon is as exempt as the coupon, so leave it out.
+        for income in step.income:
             series = books.securities[income.series].terms
             if series.tax and type_name != "DVP_SETTLE" and income.tax:
                 place = series.tax.account, series.currency
                 changes[place] = changes.get(place, 0) - income.tax
         for (account, asset), change in changes.items():
-            ordered = type_name in TAKES_OUT and redeemed in (None, asset) and not is_escape
+            ordered = type_name in MAY_DEBIT_FROZEN and redeemed in (None, asset) and not is_escape
             if change < 0 and not ordered and books.is_frozen(account):
                 frozen = books.describe_freeze(account)
                 what = "takes {} out of {}, which is {}"
@@ -105,12 +109,14 @@ class Restraints(MoneyProperty):
         return settles and type_name in ("DVP_SETTLE", "OFFER_SETTLE")
 
     def empty(self) -> str:
+        """Says why the run gave this check nothing to judge; empty if it had something."""
         counts = self.books.counts
         if counts["unfrozen"] or counts["inflows"] or counts["restrained"] or self.books.orders:
             return ""
         return "nothing was unfrozen, and no licensed firm received client assets"
 
     def held(self) -> str:
+        """Says what was checked, for the report of a run without a violation."""
         counts = self.books.counts
         held = f"{counts['unfrozen']:,} amounts unfrozen by order, "
         held += f"{counts['inflows']:,} inflows to licensed exchanges"
@@ -118,9 +124,10 @@ class Restraints(MoneyProperty):
         return held + (f", {restrained:,} full freezes or bans imposed" if restrained else "")
 
 
-def _reach(step: AuditStep, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
-    """Expect an account's trades and orders to be cancelled until ``amount`` is free to freeze or
-    seize. Yield an objection if the account has too little."""
+def _free_up(step: AuditStep, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
+    """Make ``amount`` available for a freeze or seizure, as the ledger must: by cancelling the
+    trades and subscriptions that have reserved it. Yield an objection if the account still has too
+    little. ``frozen`` is the frozen balance, if the order may take that too."""
     is_short = step.balance(account, asset) + frozen < amount
     trades = step.books.trades_from[account].values() if is_short else ()
     for trade in sorted(trades, key=lambda trade: (trade.deadline_us, trade.id), reverse=True):
@@ -144,7 +151,7 @@ def _freeze(step: AuditStep, body: FreezeOrder) -> Objections:
         books.party(body.party)
     if body.amount is not None:
         asset, amount = body.amount.asset, body.amount.amount
-        yield from _reach(step, body.account, asset, amount)
+        yield from _free_up(step, body.account, asset, amount)
         step.shift(body.account, asset, amount, "free", "frozen")
         if step.succeeded:
             books.freeze(body.account, asset, order, amount)
@@ -189,7 +196,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     if security and limited and source.owner != target.owner:
         yield from eligibility.may_hold(step, security.terms, target.owner, amount)
         yield from holder_limits.may_pass(books, security, source.owner, target.owner, amount)
-    yield from _reach(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
+    yield from _free_up(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
     thawed = max(0, amount - step.balance(source.id, asset))
     step.shift(source.id, asset, thawed, "frozen", "free")
     step.pay(source.id, target.id, asset, amount)

@@ -1,12 +1,17 @@
 """No planned step executes before the steps that it depends on.
 
-A scenario's plan is a list of *steps*, each one transaction. A step waits for its day's opening,
-for example, and for earlier steps on its trade or accounts. It need not wait for an earlier step
-whose party is absent, whose client lost it, or whose *verb* (the action that it is part of, such as
-a sale) has failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if
-another branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
-`wait = false`, are exempt. Payments and trades need not wait for another party's freeze or similar
-order, nor for an investor's move to another custodian.
+A scenario's plan is a list of *steps*, each one transaction. A step's ``Place`` says what it waits
+for. The plan is divided into *rounds*, and a step waits for earlier rounds, such as the opening of
+its business day. It also waits for earlier steps on the same accounts or *deal* (such as a trade).
+
+There are exceptions. A step need not wait for an earlier one:
+
+- whose party is absent, whose client lost it, or whose *verb* (the action that it is part of, such
+  as a sale) has failed;
+- that Byzantine nodes have falsely confirmed, or that another branch of a fork has executed;
+- that is another party's freeze or similar legal order, or an investor's change of custodian.
+
+Unordered cash transfers, and the steps of a script with ``wait = false``, are not checked.
 """
 
 from __future__ import annotations
@@ -54,8 +59,8 @@ class StepOrder(BlockProperty):
         self._unsigned: Final[dict[NodeId, deque[Offered]]] = defaultdict(deque)
         """By client: the steps that it has been given and has not submitted yet."""
         self._steps: Final[dict[Digest | tuple[NodeId, int], int]] = {}
-        """The plan's index of each step that must keep an order. Each has two keys: its request's
-        digest, and (client, request number)."""
+        """Request digest, or (client, request number) -> the step's index in the plan. Steps that
+        need no order are left out."""
         self._executions: Final[dict[int, Execution]] = {}
         self._repeats: Final[list[Execution]] = []
         """The further executions of steps, such as those on a second branch."""
@@ -109,23 +114,24 @@ class StepOrder(BlockProperty):
                 self._executions[step] = Execution(record.sequence, step, record)
 
     def _drop_rivals(self) -> None:
-        """Forget the executions on rival branches of a fork, and keep each step's first other
-        one."""
+        """Keep only each step's first execution on the run's chain, and forget those on other
+        branches of a fork."""
         executions = [*self._executions.values(), *self._repeats]
         self._executions.clear()
         for execution in executions:
             if execution.record and execution.record.header_hash in self.branch.rivals:
-                self._excused.add(execution.step)  # the plan goes on at a result from any branch
+                self._excused.add(execution.step)  # its client may have seen that branch's result
             else:
                 self._executions.setdefault(execution.step, execution)
 
     def at_end(self, end: RunEnd) -> None:
         if self.branch.rivals:
             self._drop_rivals()
+        # For each subject (see `_subjects`), two parallel lists grow by one element per step: the
+        # highest rank so far, and the highest execution so far. A bisection of the first then finds
+        # in the second the last-executed step among those that a new step must follow.
         ranks: dict[str, list[int]] = defaultdict(list)
         latest: dict[str, list[Execution]] = defaultdict(list)
-        # Both are keyed by subject, such as a deal or an account, and have one element for each
-        # step so far: the highest rank up to that step, and the latest execution up to it.
         for step, (item, place) in enumerate(
             zip(self.context.plan, self.context.places, strict=True)
         ):
@@ -141,8 +147,8 @@ class StepOrder(BlockProperty):
                 if count and before[count - 1].height >= execution.height:
                     overtaken = before[count - 1]
             if place.order_groups:
-                # Only the steps that know of this legal order must wait for it. So it is entered
-                # under their groups, in place of the subject "" that all steps share.
+                # This step is a legal order, for which only the parties that know of it wait. So
+                # file it under their groups, instead of the subject "" that all steps share.
                 shared[:1] = [(group, place.round, place.round) for group in place.order_groups]
             if step not in self._excused and step not in self._dropped:
                 for subject, rank, _ in shared:
@@ -167,10 +173,10 @@ class StepOrder(BlockProperty):
 
 
 def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:
-    """Yield (subject, rank, limit) for a planned step. Other steps on the same subject must execute
-    first if their rank is below the limit.
+    """Yield (subject, rank, limit) for each thing on which a planned step must keep an order.
 
-    A subject is an account, a deal, or "" for the rounds into which the whole plan is divided.
+    A subject is an account, a deal, or "" for the plan's rounds. The rank is the step's position on
+    that subject, such as its planned time. Steps with a rank below the limit must execute first.
     """
     yield "", place.round, place.round
     if subjects := place.subjects:

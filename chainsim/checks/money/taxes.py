@@ -3,8 +3,9 @@
 A coupon is taxed in full. A bill pays no coupon, so its *discount* (face value less issue price) is
 taxed at redemption instead. The discount is recorded per holding, and moves with the bills.
 
-Functions that take an ``AuditStep`` note in it the balance changes that the transaction's receipt
-must have. Rates ending in ``_e4`` are percentages scaled by 10,000.
+The audit recomputes each transaction on ``Books``, its own copy of the ledger's state. Functions
+that take an ``AuditStep`` note in it the balance changes (*postings*) that the transaction's
+receipt must have. Rates ending in ``_e4`` are percentages scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -62,8 +63,7 @@ def pay_income(
     number: int = 0,
     bound: Iterable[int] = (),
 ) -> int:
-    """Expect the payment of coupon ``number`` (0 for the redemption) to ``account``; return the
-    tax.
+    """Note the postings that pay coupon ``number`` (0 for the redemption), and return the tax.
 
     The tax goes to the tax account, and the rest to the holder. ``bound`` lists the frozen or
     reserved parts of ``gross``, which the caller posts itself.
@@ -72,6 +72,7 @@ def pay_income(
     tax = owed(books, series, account, gross if number else books.discounts[account, series.id])
     if tax and series.tax:
         step.post(series.tax.account, series.currency, tax)
+    # A *claim* is a coupon that is paid outside the regular payment, as to the buyer in a trade.
     is_claim = step.receipt.type not in ("COUPON_PAY", "REDEEM")
     if tax and not is_claim:
         step.results[f"tax.{account}"] = Amount(tax, series.currency)
@@ -123,7 +124,8 @@ def follow_discounts(step: AuditStep) -> None:
                 for posting in step.receipt.postings
                 if (posting.account, posting.asset) == (source, asset)
             ]
-            # Units that leave two partitions, as in a forced transfer, are rounded once for each.
+            # Units may leave both the free and the frozen balance, as in a forced transfer. The
+            # discount is then rounded once for each of these debits.
             share, held = 0, books.held(source, asset)
             for units in debits if min(debits) > 0 else (-delta,):
                 share += (books.discounts[source, asset] - share) * units // held

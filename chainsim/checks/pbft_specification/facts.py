@@ -1,5 +1,6 @@
-"""The state of the PBFT specification: what is known about a run so far, with queries over it.
+"""The state of an executable PBFT specification, against which each run's validators are checked.
 
+A *step* is something that a validator did, such as receiving a message or entering a view.
 ``steps.py`` adds each step of an honest validator to ``Facts``, and the rules in ``votes.py``,
 ``views.py`` and ``chain.py`` read them. A statement (a vote or proposal) is *justified* if its
 honest signer's steps so far entitle it to sign that. An *epoch* is a period with one validator set.
@@ -82,7 +83,8 @@ class NewView(NamedTuple):
 
 
 class Duty(NamedTuple):
-    """An action that ``peer`` requested from a validator, in the view or height ``scope``."""
+    """Something that a validator must do in answer to ``peer``. ``scope`` is the view or height
+    that the peer asked about."""
 
     action: str
     peer: str
@@ -98,7 +100,8 @@ class Moment(msgspec.Struct, frozen=True):
 
 
 OwnOrder = Callable[[int, tuple[str, ...], int], str]
-"""A subclassed protocol's own order of primaries: maps (epoch, members, view) to the primary."""
+"""Maps (epoch, members, view) to the primary, for a user's protocol that doesn't rotate as PBFT
+does."""
 
 
 class Era:
@@ -163,10 +166,10 @@ class Validator:
         self.accepted: dict[tuple[int, int, int], bytes] = {}
         """The digest that the validator accepted at each (epoch, view, sequence)."""
         self.signed_digests: dict[tuple[str, int, int, int], bytes] = {}
-        """(kind, epoch, view, sequence) -> the only digest that may be signed there (rule 24)."""
+        """(kind, epoch, view, sequence) -> the digest that the validator signed. It must never sign
+        another (rule 24)."""
         self.committed_out: dict[int, tuple[int, int, bytes]] = {}
-        """Sequence -> (epoch, view, digest) of the validator's sent COMMIT with the highest
-        view."""
+        """Sequence -> (epoch, view, digest) of the highest-view COMMIT that the validator sent."""
         self.heard: defaultdict[Statement, set[str]] = defaultdict(set)
         """Received statement -> its signers, without forgeries."""
         self.view_changes: dict[tuple[str, bytes], ViewChange] = {}
@@ -183,12 +186,13 @@ class Validator:
         self.stopped = False
         """Whether the validator is down, halted or fetching a state, and so has no duties."""
         self.owes: dict[Duty, tuple[int, Moment]] = {}
-        """Open duties, each with its number of reminders and the moment of the last one."""
+        """Unfulfilled duties, each with how often and when the peer last asked again."""
         self.resuming = False
         """Whether the validator has restarted and sent only votes since. It may then re-enter the
         view whose NEW-VIEW is on its disk (rule 23)."""
         self.prescribed: dict[tuple[int, int], list[dict[int, frozenset[bytes]]]] = {}
-        """(epoch, view) -> the digests allowed at each sequence, per valid NEW-VIEW (rule 14)."""
+        """(epoch, view) -> for each valid NEW-VIEW received, the digests that may be proposed again
+        at each sequence number (rule 14)."""
 
     def restarted(self) -> None:
         """Record a process start; from the second start on, volatile state becomes unknown."""
@@ -262,7 +266,7 @@ class Facts:
         return self.validators.setdefault(name, Validator(name))
 
     def drop(self, name: str) -> None:
-        """Stop following a validator; from now on, any statement that it signs counts."""
+        """Stop following a validator that turns Byzantine; any statement of it is then possible."""
         self.validators.pop(name, None)
         self.justified.pop(name, None)
 

@@ -1,10 +1,13 @@
 """``chainsim submit``: sends transactions to a deployed network, or reads from it.
 
-The sender is a *party*, such as a bank, whose folder has its keys. Before anything is sent, the
-folder records each transaction as an ``Intent``, identified by a *ticket*. A later call can
-therefore resume a *call* (one submission) that was cut short. A *reference* is the user's
-idempotency key. A ``Result`` has no ``number`` if nothing was sent, and no ``code`` until the
-ledger has answered.
+The sender is a *party*, such as a bank, whose folder on disk has its keys. A *call* is one
+invocation of this command, with the transactions that it sends. Before anything is sent, the folder
+records each transaction as an ``Intent`` with a serial number, its *ticket*. A later call can
+therefore resume one that was cut short; ``client.is_new`` is then false.
+
+A *reference* is the user's idempotency key. If it was used before, ``Result.first`` is the result
+of that earlier transaction. A ``Result`` has no request ``number`` if nothing was sent, and no
+``code`` until the ledger has answered.
 """
 
 from __future__ import annotations
@@ -220,19 +223,20 @@ def command(
                 timeout_us,
                 on_result=show,
                 without=without,
-                on_warning=_warn_of_seat,
+                on_warning=_warn_of_validators,
             )
     is_list = file is not None or len(client.call) > 1
     code = _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
-    # The exit code must stay that of the payment, or a script would pay again.
+    # A failure to print must not change the exit code. A script would take that for a failed
+    # payment, and pay again.
     if lost := standard_streams.take_output_error():
         again = f"{output.invocation()} submit {sender.quoted}"
         output.note(f"Can't write the result: {lost.strerror}. To see it, run: {again}")
     return code
 
 
-def _warn_of_seat(warning: str) -> None:
-    """Warns of a transaction that concerns the validator set, while it can still be stopped."""
+def _warn_of_validators(warning: str) -> None:
+    """Prints a warning about a change of the validator set, in time for the user to cancel it."""
     output.note(f"Warning: {warning}.\nSending in a few seconds; press Ctrl-C to send nothing.")
 
 
@@ -277,19 +281,19 @@ def _report(
     elif is_list:
         output.write(_list_text(client, results, shown))
     else:
-        text = f"{_result_text(client, results[0])}\n{_name(sender, results[0])}"
+        text = f"{_result_text(client, results[0])}\n{_describe(sender, results[0])}"
         output.write(text.rstrip() + _first_text(sender, results[0], "\n") + "\n")
         paid = results[0].first or results[0]
         output.write(_payment_text(paid, client.payments.get(paid.number)))
-    # If a result is missing, say what kept the client from the validators, unless the text above
-    # has said so. A retired client belongs to a chain that a successor has replaced.
-    waited = any(
+    # If a result is missing, say why the client couldn't connect (its `obstacle`), unless the text
+    # above has said so. `is_retired` means that a successor network has replaced this one.
+    lacks_result = any(
         result.is_open or (client.is_new and result.number is None and not result.code)
         for result in results
     )
     is_obstacle_shown = not (is_list or as_json) and client.is_new and results[0].number is None
     if (
-        ((waited and not abandoned) or client.is_retired)
+        ((lacks_result and not abandoned) or client.is_retired)
         and client.obstacle
         and not is_obstacle_shown
     ):
@@ -300,7 +304,9 @@ def _report(
 
 
 def _remedy(client: OperatorClient, intent: Intent) -> str:
-    """The next step after a refusal, if known. E_DUP has none: an earlier call may have paid."""
+    """Returns advice on how to proceed after a refused transaction, or "" if there is none.
+
+    A duplicate (E_DUP) gets no advice to send it again, since an earlier call may have paid."""
     folder, result, sent = client.folder, client.result_of(intent), decode(intent.operation)
     if sent is None or result.code in (None, "OK", "E_DUP"):
         return ""
@@ -333,7 +339,7 @@ def _list_line(folder: Folder, result: Result) -> str:
         text = f"No effect: request {result.number} was sent, but {result.detail}"
     else:
         text = "Not sent" if result.number is None else f"No result for request {result.number}"
-    return f"{text}; {_name(folder, result)}{_first_text(folder, result, '. ')}"
+    return f"{text}; {_describe(folder, result)}{_first_text(folder, result, '. ')}"
 
 
 def _first_text(folder: Folder, result: Result, separator: str) -> str:
@@ -411,19 +417,20 @@ def _final_text(folder: Folder, result: Result) -> str:
     elif result.latency_us is not None:
         text += f", after {seconds(result.latency_us)}"
     units = genesis_units(folder.spec.genesis)
-    detail = readable(result.detail, units, _subject(result.body), result.type)
+    detail = readable(result.detail, units, _asset_of(result.body), result.type)
     return text + f": {detail}".rstrip(": ")
 
 
-def _name(folder: Folder, result: Result) -> str:
+def _describe(folder: Folder, result: Result) -> str:
     """Describes, on one line, the transaction that a result belongs to."""
     reference = f" (reference {result.reference})" if result.reference else ""
-    fields = _fields_text(result.body, folder, _subject(result.body))
+    fields = _fields_text(result.body, folder, _asset_of(result.body))
     return f"{result.type} {fields}".strip() + reference
 
 
-def _subject(body: dict[str, Any]) -> str:
-    """The asset that a bare amount in this transaction or its receipt refers to; may be empty."""
+def _asset_of(body: dict[str, Any]) -> str:
+    """Returns the asset that the plain numbers in a transaction ``body`` are amounts of, such as a
+    currency or a bond series. It is empty if the body names none."""
     if "denomination" in body:  # the transaction defines a new series
         return commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency", PKR)
     money = body.get("amount")
@@ -497,7 +504,7 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
         output.write(f"At height {lookup.height}, no receipt of {party.id} was found for {key}.\n")
     else:
         source = "In this folder's record" if lookup.unanswered else f"At height {lookup.height}"
-        text = f"{source}: {_final_text(party, result)}\n{_name(party, result).strip()}"
+        text = f"{source}: {_final_text(party, result)}\n{_describe(party, result).strip()}"
         output.write(text.rstrip() + "\n" + _payment_text(result, lookup.payment))
         if key.isdecimal():  # Digits could be a reference or a request number.
             kind = "a reference" if lookup.found_by == "reference" else "a request number"

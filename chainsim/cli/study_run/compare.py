@@ -29,7 +29,7 @@ NAME_WIDTH: Final = 30
 """Maximum width of the name column, per 80 terminal columns."""
 
 MAX_ITEMS: Final = 10
-"""If more fields of obligations and value dates differ, only ``--all`` lists them."""
+"""If more rows on single obligations and value dates differ, they are hidden without ``--all``."""
 HASHES: Final = ("digest", "state_root")
 DIGITS: Final = 16
 """Maximum number of hash digits shown on a terminal; HTML and JSON have the full value."""
@@ -111,7 +111,7 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
-    """The JSON output. A renamed row keeps the name under which it was released."""
+    """Returns the JSON output. A row that was renamed keeps its old name here, for scripts."""
     fields = ("section", "name", "values", "change", "equal")
     rows = [
         {field: getattr(row, field) for field in fields} | {"name": row.released_name or row.name}
@@ -126,7 +126,7 @@ def _fields(compared: Comparison) -> dict[str, object]:
     }
 
 
-def _place(row: ComparedRow) -> tuple[str, str]:
+def _heading_and_label(row: ComparedRow) -> tuple[str, str]:
     """Splits the name of a comparison row into its section heading and its label."""
     parent, dot, name = row.name.rpartition(".")
     if row.section == "settlement" and dot:
@@ -145,7 +145,7 @@ def _sections(
         values = [
             value[: min(room, DIGITS)] if row.topic in HASHES else value for value in row.shown
         ]
-        return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
+        return [f"{' ' if row.equal else '≠'} {_heading_and_label(row)[1]}", *values, row.change]
 
     def table(lines: Sequence[Sequence[str]], style: str = "") -> Table:
         grid = Table.grid(*(Column(width=size, overflow="fold") for size in widths), padding=(0, 2))
@@ -163,7 +163,7 @@ def _sections(
     # A run's name that is too long is broken at its last hyphen.
     headers = (run if len(run) <= room else "-\n".join(run.rsplit("-", 1)) for run in runs)
     yield table([("", *headers, "change")], "dim")
-    for heading, group in groupby(rows, key=lambda row: _place(row)[0]):
+    for heading, group in groupby(rows, key=lambda row: _heading_and_label(row)[0]):
         yield Text(heading, style="bold")
         yield table([cells(row, room) for row in group])
 

@@ -73,7 +73,7 @@ def properties(scene: Scene, width: int, height: int) -> list[Row]:
         rows += _broken(check, width)
     if scene.info.has_market:
         passing = sum(not check.unjudged for check in fine)
-        others = f"  ○ {len(fine) - passing} not judged" * (passing < len(fine))
+        others = f"  ○ {len(fine) - passing} not judged" if passing < len(fine) else ""
         rows.append(row(span(f" ✓ {passing} checks pass", "ok"), span(others, "dim")))
     elif height - len(rows) >= len(fine):
         rows += [_fine(check, width) for check in fine]

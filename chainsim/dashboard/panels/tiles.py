@@ -1,7 +1,8 @@
-"""The four *tiles* at the top of the dashboard, and the line below them that gives the cause.
+"""The four *tiles* at the top of the dashboard, and the line below them that explains any trouble.
 
 A tile is a small box for the network, the quorum, the money or the speed. It has one word, such as
-``DEGRADED`` or ``1 SPARE``, and a figure. ``vitals`` computes the facts, and this module words and
+``DEGRADED`` or ``1 SPARE``, and below it a *figure*: a short fact, such as "3 vote, need 3".
+``vitals`` computes the facts from the ``Scene`` (the state to display), and this module words and
 draws them. A *hue* is the name of a colour, such as ``warn``.
 """
 
@@ -42,7 +43,8 @@ HARMS: Final[dict[State, tuple[str, str]]] = {
     "held": ("waiting", "warn"),
     "failed": ("failed", "warn"),
 }
-"""The words and the style of the settlements that the money tile reports, the most urgent first."""
+"""State of a settlement -> (label, style) on the money tile. The first state that occurs is
+shown."""
 
 
 class Tile(NamedTuple):
@@ -75,7 +77,7 @@ def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]
 
 
 def cause(scene: Scene, width: int) -> Row:
-    """Draws the longest wording of the cause that fits."""
+    """Draws the line that explains the tiles' state, in its longest wording that fits."""
     hue = HUES[vitals.network_of(scene).health]
     if hue == "ok" and any(money_troubles(scene)):
         hue = "fail" if _money(scene).hue == "fail" else "warn"
@@ -124,10 +126,12 @@ def _network(scene: Scene) -> Tile:
 
 
 def _quorum(scene: Scene) -> Tile:
-    # `margin.more` is the number of further failures that halt the network.
+    # `margin.more` is the number of further failures that halt the network. `margin.anyone` says
+    # whether it makes no difference which validators fail.
     quorum, margin = vitals.quorum_of(scene), scene.margin
     kinds = [" vote"]
-    if quorum.has_unreliable:  # A validator that is only down is honest too, but is not counted.
+    # Some validators' votes can't be relied on, so the figure says which ones it counts.
+    if quorum.has_unreliable:
         kinds = [" honest voting"] * any(node.byzantine for node in scene.voting) + [" usable"]
     figures = [f"{quorum.voting}{kind}, need {quorum.needed}" for kind in (*kinds, "")]
     # The normal case comes first. Each later condition overrides what was set before it.
@@ -146,14 +150,15 @@ def _quorum(scene: Scene) -> Tile:
     if quorum.lacks_leader:
         word, hue = "NO LEADER", "fail"
         aside = f"only {names_of(scene, scene.committee.leaders)} may lead"
-    # Enough validators run on one side, so only their links can be lacking.
+    # The largest connected group of validators has the size of a quorum, yet the network is halted.
+    # So too few links work within that group.
     elif margin.sides and len(margin.sides[0]) >= margin.quorum:
         figures, aside = ["too few links"], f"{len(margin.sides[0])} run, need {margin.quorum}"
     return Tile(word, hue, figures, aside, pips=tuple(_pips(scene)))
 
 
 def _pips(scene: Scene) -> Iterator[tuple[str, str]]:
-    """Yields a dot for each member, or the glyph of its trouble."""
+    """Yields a (symbol, style) for each validator: a dot, or the symbol of its trouble."""
     for node in scene.committee.ids:
         trouble = scene.troubles.get(node)
         yield LOOKS[trouble.mark.state] if trouble else ("●", "ok")
@@ -183,7 +188,7 @@ def _money(scene: Scene) -> Tile:
 
 
 def _harm(scene: Scene) -> tuple[list[str], str]:
-    """The wordings and the style of the most urgent harm to settlements."""
+    """Returns the money tile's figures and style, for overdue, waiting or failed settlements."""
     if not scene.info.has_assets:
         return ["no assets"], ""
     market, harms = scene.market, HARMS

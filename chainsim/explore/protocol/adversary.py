@@ -1,22 +1,23 @@
-"""The network of a *blind* run, which attacks a consensus protocol with randomly drawn faults
-(*moves*).
+"""A hostile network that tries to make any consensus protocol fork, using random faults. The run is
+called *blind*, because the faults know nothing about the protocol.
 
-The *kernel* runs the protocol's nodes without a ledger, and checks their decisions. Sets of
-processes are bit masks. No move knows a protocol. Each is defined by decisions and by *phases*: all
-messages of one kind in one round. The moves that lose messages last for a few rounds, the *storm*.
+The *kernel* runs the protocol's nodes (*processes*) without a ledger, and checks their decisions.
+Sets of processes are bit masks. ``Moves`` has the kinds of fault that were drawn for this run. Most
+act on a *phase*: all messages of one kind for one log position (*index*) in one round. Messages are
+lost only for a few rounds, called the *storm*, so that the nodes can decide afterwards.
 
 - **Partitions** and **twins** (two copies of a Byzantine node) change with the round (after Twins;
   Bano et al., OPODIS 2021).
-- **Damage**: a phase reaches only some nodes. What it loses may arrive late instead.
-- **Hiding**: a phase reaches one node, which is then unheard for a while. It returns with a lock or
-  an entry that the others have gone on without.
-- **A secret decision**: the phase that caused it reaches no one else, and the node that decided,
-  the *keeper*, is cut off. Every fork needs a decision that the others don't learn, and chance
-  seldom makes one.
-- **Quiet**: polls and resends are lost, until the run is stuck. They are half of most protocols'
-  messages, and would repair what the other moves have done.
-- **Restarts** follow the messages of a few kinds, which may be promises that the disk lacks
-  (``machines.py``).
+- **Damage**: a phase reaches only some nodes. The others get it late or never.
+- **Hiding**: a phase reaches one node, whose own messages are then lost for a while. It returns
+  with a lock or a log entry that the others don't know of.
+- **A secret decision**: once a node (the *keeper*) decides, it is cut off, and no other node gets
+  the phase that made it decide. Every fork needs a decision that the others don't learn of, and
+  chance alone seldom produces one.
+- **Quiet**: periodic polls and resends are dropped until the run is stuck. They are half of most
+  protocols' messages, and would undo the other faults.
+- **Restarts** happen right after a node sends certain kinds of message, in case it has promised
+  something that is not on its disk yet (``machines.py``).
 - **Lies**, which are forged messages, are in ``forger.py``.
 """
 
@@ -44,7 +45,7 @@ HIDDEN_TIMEOUTS: Final = 3
 
 
 class Adversary(FaultyMachines):
-    """Makes one blind run on a kernel that has started."""
+    """Decides the fate of every message in one blind run, and ends the run after the decision."""
 
     def __init__(
         self, kernel: Kernel, moves: Moves, allowed: frozenset[str], stream: Stream
@@ -63,6 +64,7 @@ class Adversary(FaultyMachines):
         lagging = stream.sample(kernel.honest, spare) if moves.lags else ()
         self._absent: Final = Absences(spare, mask_of(lagging))
         self._index = moves.index
+        # If set, the storm is postponed until the nodes have decided the preceding index.
         self._awaits_storm = moves.starts_late
         self._usual_unit_us: Final = self.unit_us
         self._position = 0, 0
@@ -82,7 +84,7 @@ class Adversary(FaultyMachines):
     def route(self, message: Message) -> None:
         """Decide for each receiver whether a message arrives on time, late or never."""
         if message.is_lie:
-            return  # it was planned when it was told
+            return  # `_plan_lie` has already scheduled its delivery
         sender = self.kernel.processes[message.sender]
         if not sender.is_byzantine:
             self._track_progress(message)
@@ -99,7 +101,7 @@ class Adversary(FaultyMachines):
         allowed = self._absent.allowed_receivers(message, sender)
         on_time = audience & allowed | sender.bit
         late_us, late = fate.late_us, allowed & ~on_time
-        # A hidden sender may be heard once it returns.
+        # The messages of a hidden sender may be delayed until it returns, instead of being lost.
         if self._moves.delaying and sender in self._absent.hidden:
             late_us, late = HIDDEN_TIMEOUTS * self.timeout_us, ~on_time
 
@@ -129,7 +131,8 @@ class Adversary(FaultyMachines):
     def _send_in_order(
         self, sender: Process, receiver: Process, message: Message, delay_us: int
     ) -> None:
-        """On an ordered link, a late message holds up all later ones. No delay means a loss."""
+        """Schedule a message on a link that keeps order, where a late message holds up later ones.
+        A ``delay_us`` of 0 means that the message is lost, which breaks the link."""
         if not delay_us:
             self._break_link(sender, receiver)
             return
@@ -142,14 +145,15 @@ class Adversary(FaultyMachines):
         )
 
     def _plan_lie(self, lie: Message, receivers: int) -> None:
-        """A lie overtakes the true message. All receivers get several lies in the same order."""
+        """Schedule a forged message without delay. It thus overtakes the true message, and all
+        receivers get several forgeries in the same order."""
         for process in self._processes:
             if process.bit & receivers:
                 self.plan(0, self.deliver, process, lie)
 
     def deliver(self, process: Process, message: Message) -> None:
         if self._resetting and (message.id, process.id) in self._resetting:
-            return  # it would take the lost message along
+            return  # this ordered link has lost an earlier message, so later ones can't arrive
         crash_after = self._crash_point(process) if self._moves.restarting else None
         self.kernel.deliver(process, message, crash_after)
         if process.disk.syncs:
@@ -163,6 +167,7 @@ class Adversary(FaultyMachines):
             self._break_link(sender, process)
 
     def fire(self, process: Process, name: str) -> None:
+        """Fire a node's timer. In a quiet run, drop the polls and resends that it triggers."""
         kernel = self.kernel
         before = process.round, process.disk.writes
         kernel.fire(process, name, self._crash_point(process))
@@ -186,7 +191,8 @@ class Adversary(FaultyMachines):
         self._absent.release(keep=0)
 
     def _track_progress(self, message: Message) -> None:
-        """Count a new phase, let hidden processes return, and use up a round of the storm."""
+        """If ``message`` begins a new phase, release the hidden processes whose time is up. If it
+        also begins a new round, the storm has one round less to go."""
         phase = message.index, message.round, message.kind
         if phase in self._phases:
             return
@@ -204,7 +210,8 @@ class Adversary(FaultyMachines):
     # Hidden nodes and the secret decision
 
     def _holder(self, message: Message, sender: Process, fate: Fate) -> int:
-        """The one process that a hidden phase reaches. The phase's first message chooses it."""
+        """Returns the bit of the one process that a hidden phase reaches. That process is chosen
+        and hidden when the phase's first message is sent."""
         phase = message.index, message.round, message.kind
         if phase not in self._holders:
             receivers = [copy for id_ in message.to for copy in self.copies[id_]]
@@ -242,9 +249,10 @@ class Adversary(FaultyMachines):
         self._absent.release(keep=self._absent.spare - 1)
         if isinstance(cause, Message):
             self._absent.secret_phase = cause.index, cause.round, cause.kind
-        self._recall()
+        self._drop_revealing_messages()
 
-        # A Byzantine node that knows the decision would give it away. Others may break promises.
+        # Erase the state of a Byzantine node that knows the decision, or it would give it away.
+        # Erase that of others at random, so that they vote against their earlier promises.
         for process in self._processes:
             if process.is_byzantine and (process.decided >= self._index or stream.bits(1)):
                 self.plan(0, self._wipe, process)
@@ -252,7 +260,7 @@ class Adversary(FaultyMachines):
             for process in self._processes:
                 if process is not keeper and stream.chance(70 * PERCENT):
                     self.plan(0, self._restart, process)
-        # The others must still reach a decision of their own.
+        # The others must still reach a decision of their own, so any further storm is short.
         self._set_storm(stream.pick((0, 0, 0, 0, 1, 2)))
         if self._liar is not None:
             self._liar.renew()
@@ -263,8 +271,8 @@ class Adversary(FaultyMachines):
         self._rounds.redraw()
         self._holders.clear()
 
-    def _recall(self) -> None:
-        """Lose the messages under way that belong to the secret phase, or come from its keeper."""
+    def _drop_revealing_messages(self) -> None:
+        """Drop the messages in flight that would reveal the secret decision."""
         kept, lost = [], []
         for planned in self.queue:
             *_, receiver, message = planned

@@ -1,10 +1,10 @@
 """Shrinking: finds a smaller scenario that violates the same property in the same way.
 
 It simplifies the scenario greedily until nothing smaller fails, or its ``Budget`` of work is spent.
-Each *pass* (``passes.py``) proposes candidates of one kind, such as those with fewer faults. A
-scenario that is within the *fault budget*, the number of Byzantine validators that the protocol
-tolerates, stays within it. A run of the protocol alone has a schedule of steps instead of faults,
-and is left to ``StepShrinker``.
+Each *pass* (``passes.py``) proposes candidates of one kind, such as those with fewer faults. If the
+scenario has no more Byzantine validators than the protocol tolerates (the *fault budget*), so must
+every candidate. A scenario with a ``schedule``, a fixed list of deliveries and time-outs, has no
+faults to remove, and is left to ``StepShrinker``.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ RESEEDED: Final = ("fewer faults", "less work", "fewer validators", "simpler fau
 """The passes for which other seeds are tried."""
 MAX_GROWTH: Final = 20
 MIN_MESSAGES: Final = 2_000
-"""A candidate is rejected once it has sent ``MAX_GROWTH`` times the messages of the first run,
-which count as at least this many. A flood of messages would otherwise use up the budget."""
+"""A candidate is rejected once it has sent ``MAX_GROWTH`` times as many messages as the first run,
+or as ``MIN_MESSAGES`` if that is more. A flood of messages would otherwise use up the budget."""
 MAX_SEED: Final = 2**63
 
 
@@ -99,38 +99,39 @@ def shrink(
     """Minimise ``scenario`` while ``check`` (default: the worst violated) fails in the same
     category.
 
-    ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``, or ``Abandoned``
-    if the caller's deadline ends the first run.
+    ``run`` runs one scenario, by default with the checks of ``chainsim explore``. ``tell`` receives
+    progress reports. Raises ``NothingFails``, or ``Abandoned`` if the caller's deadline ends the
+    first run.
     """
     budget = Budget(limit_s, max_events)
     if scenario.schedule is not None:
         return _shrink_steps(scenario, check, budget, tell)
-    # The first run finds the failure. It also counts the messages, to limit later runs, and lets
-    # ``cuts`` see which faults had an effect.
+    # The first run finds the failure, and counts the messages to limit later runs. ``cuts`` watches
+    # it, and later proposes scenarios without all the parts that had no effect.
     cuts, messages = None if run else Cuts(), [MIN_MESSAGES]
 
     def count(so_far: Progress) -> None:
-        checkpoint()
+        checkpoint()  # raises ``Abandoned`` after the deadline
         messages.append(so_far.messages)
 
     run_observed = partial(run_scenario, further=judges_of(scenario, check), progress=count)
     if cuts is not None:
         run_observed = partial(run_observed, listen=cuts.listen)
-    with grace():
+    with grace():  # let this run go a little past the deadline
         outcome = (run or run_observed)(scenario)
     failure = outcome.failure(check)
     run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
-    # A user's rule may rely on the scenario's business: a minimum balance breaks without any fault
-    # once the payment that funds it is removed. That would be another failure.
+    # A user's own check, such as for a minimum balance, can also be broken by removing a payment.
+    # So if the failure needed faults, require that each candidate still passes without them.
     is_users_check = failure.check in (scenario.expect.checks or ())
     needs_faults = is_users_check and _holds_without_faults(scenario, failure, run)
 
-    def keeps(candidate: Scenario, result: Outcome) -> bool:
+    def still_fails(candidate: Scenario, result: Outcome) -> bool:
         if not result.fails_like(failure):
             return False
         return not needs_faults or _holds_without_faults(candidate, failure, run)
 
-    work = Shrinker(scenario, outcome, keeps, run, budget, tell)
+    work = Shrinker(scenario, outcome, still_fails, run, budget, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
     return Shrunk(
         scenario=work.scenario,
@@ -146,7 +147,8 @@ def shrink(
 
 
 def _holds_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bool:
-    """Whether a failing scenario is known not to have that failure once its faults are removed."""
+    """Whether the scenario is free of ``failure`` once its faults are removed. False if it has no
+    faults, or can't be run without them."""
     undisturbed = msgspec.structs.replace(scenario, faults=())
     if not scenario.faults or problems(undisturbed):
         return False
@@ -187,7 +189,8 @@ def _shrink_steps(
 
 
 def _limited(further: tuple[str, ...], max_messages: int) -> Runner:
-    """Runs candidates, and abandons one that exceeds ``max_messages``."""
+    """Returns a runner with the optional checks ``further`` that abandons a run after
+    ``max_messages``."""
 
     def progress(so_far: Progress) -> None:
         if so_far.messages > max_messages or left_s() <= 0:
@@ -197,7 +200,8 @@ def _limited(further: tuple[str, ...], max_messages: int) -> Runner:
 
 
 class Shrinker:
-    """A greedy search for the smallest scenario that still fails, as judged by ``keeps``."""
+    """A greedy search for the smallest scenario that still fails. ``keeps`` tells whether a
+    candidate's outcome has the original failure."""
 
     def __init__(
         self,
@@ -221,7 +225,8 @@ class Shrinker:
         """Candidates that didn't fail. Passes are repeated, and may propose them again."""
 
     def minimise(self, cuts: Iterable[Scenario]) -> bool:
-        """Simplify the failing scenario as far as possible; False if a limit came first."""
+        """Simplify the failing scenario as far as possible; False if a limit came first. ``cuts``
+        are drastic simplifications to try first."""
         try:
             # ``any`` stops at the first cut that still fails.
             any(self._try_candidate(cut, "large cuts") for cut in cuts)

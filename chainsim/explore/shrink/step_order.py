@@ -28,7 +28,7 @@ class StepOrder:
         self._causes: Final[list[list[int]]] = []
         """For each step, the places of the earlier steps that sent or delivered what it uses."""
         self._ranks: Final[dict[int, int]] = {}
-        """For each delivery, the place among all messages at which its phase began."""
+        """Place of a delivery -> its *rank*: when its phase began, counted in messages sent."""
         phases: dict[tuple[int, int, str], int] = {}
         for place, message in enumerate(kernel.sent):
             phases.setdefault((message.index, message.round, message.kind), place)
@@ -50,7 +50,7 @@ class StepOrder:
             self._causes.append([cause for cause in causes if 0 <= cause < place])
 
     def sorted(self) -> list[int]:
-        """An equivalent order, phase by phase."""
+        """Returns the places of all steps in an equivalent order, phase by phase."""
         return self._linear(list(self._of_node.values()))
 
     def needed_for(self, last: int) -> set[int]:
@@ -63,7 +63,8 @@ class StepOrder:
         return needed
 
     def swaps(self) -> Iterator[list[int]]:
-        """Orders in which one node gets a message of an earlier phase before one of a later."""
+        """Yields orders that each fix one spot at which a node gets two messages in the reverse
+        order of their phases. Unlike ``sorted``, this may change the run."""
         for node, places in self._of_node.items():
             others = [sequence for name, sequence in self._of_node.items() if name != node]
             deliveries = [place for place in places if place in self._ranks]
@@ -83,15 +84,15 @@ class StepOrder:
         return needs
 
     def _linear(self, sequences: Sequence[list[int]]) -> list[int]:
-        """Merge the nodes' sequences, each step as late as the deliveries allow. Empty if a step
-        would have to wait for itself."""
+        """Merge the nodes' sequences into one order. Deliveries go by rank, and other steps come as
+        late as possible. Returns [] if the dependencies have a cycle."""
         needs = self._needs(sequences)
         try:
             possible = list(TopologicalSorter(needs).static_order())
         except CycleError:
             return []
         # Only deliveries have a rank; other steps start with a huge one, which sorts them last.
-        # A step is due as soon as any step that needs it is.
+        # Each step then inherits the lowest rank among the steps that depend on it.
         due = {place: self._ranks.get(place, 1 << 62) for place in possible}
         for place in reversed(possible):
             for needed in needs[place]:

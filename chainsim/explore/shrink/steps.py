@@ -1,11 +1,13 @@
-"""The passes that shrink the ``[schedule]`` of a run of the protocol alone.
+"""Proposes simpler versions of a counterexample to a consensus protocol, to make it easy to read.
 
-A schedule lists steps, such as deliveries, time-outs and restarts; a step's *place* is its index.
-Each pass yields simpler scenarios for ``StepShrinker`` to try. A Byzantine validator may forge
-messages (``Lie``), or run as two copies, of which the second is named with the suffix ``TWIN``.
+The counterexample is a scenario's ``[schedule]``: a list of *steps*, such as deliveries, time-outs
+and restarts. A step's *place* is its position in that list. A message has a *round*, and an *index*
+in the protocol's log. A Byzantine validator may forge messages (``Lie``), or run as two copies, of
+which the second is named with the suffix ``TWIN``.
 
-A replay skips impossible steps, and ``shrink`` then keeps only those that were taken. So removing
-one step also removes all that depended on it.
+Each function in ``PASSES`` yields candidates, which ``StepShrinker`` replays to see if they still
+fail. A replay skips the steps that have become impossible, and those are then dropped too. So
+removing one step also removes all that depended on it.
 """
 
 from __future__ import annotations
@@ -81,7 +83,8 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def groups(scenario: Scenario) -> Iterator[list[int]]:
-    """The places of steps that belong together, such as all polls. Large groups come first."""
+    """Yields lists of the places of related steps, such as all steps of one node or all messages of
+    one round. Large groups come first."""
     places_by_key: dict[Hashable, list[int]] = {}
     for place, step in enumerate(steps_of(scenario)):
         keys: list[Hashable] = [step.node, type(step)]
@@ -104,7 +107,7 @@ def without_groups(scenario: Scenario) -> Iterator[Scenario]:
         yield _without(scenario, places)
 
 
-def without_stretches(scenario: Scenario) -> Iterator[Scenario]:
+def without_ranges(scenario: Scenario) -> Iterator[Scenario]:
     """Remove consecutive steps, first many and finally single ones (Zeller's delta debugging)."""
     count = len(steps_of(scenario))
     length = max(1, count // 8)
@@ -115,8 +118,8 @@ def without_stretches(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def fewer_rounds(scenario: Scenario) -> Iterator[Scenario]:
-    """Cut out rounds or indexes, and move the later ones up. Where leaders take turns, cutting the
-    first rounds must also rotate the validators."""
+    """Remove whole rounds or indexes, and renumber the later ones. If the first rounds go, also try
+    rotating the validators' names, so that each remaining round keeps its leader."""
     steps, ids = steps_of(scenario), [validator.id for validator in scenario.validators]
     names = [step.message for step in steps if isinstance(step, spec.Deliver)]
     for label in ("round", "index"):
@@ -148,7 +151,8 @@ def _cut(steps: Sequence[Step], label: str, start: int, length: int) -> list[Ste
             value = getattr(step.message, label)
             current[step.node] = max(current[step.node], value)
         else:
-            # A timer ends a round. But an index ends with a decision, and its timers can stay.
+            # A time-out belongs to the node's current round, and goes with it. It belongs to no
+            # index, so it stays when indexes are removed (-1 is never in the range).
             value = current[step.node] if isinstance(step, spec.Timer) and label == "round" else -1
         if not start <= value < start + length:
             kept.append(_with_names(step, moved))
@@ -206,7 +210,7 @@ def _simpler(step: Step) -> Iterator[Step]:
     if isinstance(step, spec.Lie):
         for place in range(len(step.changes)):
             yield replace(step, changes=step.changes[:place] + step.changes[place + 1 :])
-    # The first of several equal messages needs no timer that sends it again.
+    # Use the first copy of a message that was resent, so that the resending timer can go.
     yield _with_names(step, lambda name: replace(name, number=1))
     yield _with_names(step, lambda name: replace(name, lie=False))
 
@@ -215,7 +219,7 @@ PASSES: Final = {
     "no times": without_times,
     "fewer groups of steps": without_groups,
     "no Byzantine node": without_byzantine,
-    "fewer steps": without_stretches,
+    "fewer steps": without_ranges,
     "simpler steps": simpler_steps,
     "fewer validators": fewer_validators,
     "fewer rounds": fewer_rounds,

@@ -1,8 +1,10 @@
 """Runs a user's protocol for a dask worker, in a child process.
 
-A worker outlives many searches, and Python would keep running the module that it imported first. So
-the worker never imports a user's protocol, and starts a new process whenever the code differs. That
-process also runs the seeds in its main thread, where a signal can end a handler that loops forever.
+A dask worker outlives many searches for failures. If the user edits the protocol in between, Python
+would keep running the version that it imported first. So the worker never imports a user's
+protocol, and starts a new child process whenever the code differs. The child also runs simulations
+in its main thread, where a signal can interrupt a protocol that loops forever.
+
 ``WithoutMain`` keeps the child from executing the parent's ``__main__`` module.
 """
 
@@ -24,8 +26,8 @@ class _Process(Workers):
     """One process, for one version of the code."""
 
     def __init__(self, code: object = None) -> None:
-        # Dask's workers are daemons, which may have no children lest these outlive them. This
-        # child ends with its parent by itself.
+        # Dask's workers are daemon processes, which Python forbids to have children, because those
+        # could be orphaned. This child exits by itself when its parent does, so lift the ban.
         current_process().daemon = False
         super().__init__(1)
         self.code: Final = code
@@ -40,7 +42,8 @@ def in_new_process(fn: Callable[..., Any], *args: Any) -> Any:
 def in_process_for(
     code: object, executors: dict[str, Executor], fn: Callable[..., Any], *args: Any
 ) -> Any:
-    """Call a function in the process for ``code``, which is kept among a worker's ``executors``."""
+    """Call a function in the child process for ``code``, which identifies a version of the user's
+    code. The process is kept among the worker's ``executors`` for later calls."""
     process = executors.get(NAME)
     if not isinstance(process, _Process) or process.code != code:
         _end(executors)
@@ -52,7 +55,7 @@ def in_process_for(
     except BaseException:  # the call was cancelled, and only the end of its process stops it
         _end(executors)
         raise
-    if isinstance(future.exception(), BrokenExecutor):  # it has died, or imported other code
+    if isinstance(future.exception(), BrokenExecutor):  # the process died, or has stale code
         _end(executors)
     return future.result()
 

@@ -1,14 +1,15 @@
-"""The search strategy ``stages``: a short search among fault schedules, guided by abstract states.
+"""The search strategy ``stages``: looks for consensus bugs by steering runs into rare states.
 
-A *schedule* is a series of *stages*. Each stage cuts off some validators until a *cue*, which is an
-election or a decision.
+A run's faults form a *schedule*, a series of *stages*. Each stage cuts off some validators until a
+*cue*, which is the next election or decision.
 
-After Gulcan et al., "Model-Guided Fuzzing of Distributed Systems" (ModelFuzz, 2024). At the end of
-each stage, the cluster is reduced to an abstract state: the order of the validators' terms, log
-positions and commit points, without names or numbers. Every other run repeats an earlier one up to
-the riskiest of the states that have been visited least, and continues with other stages.
+At the end of each stage, the cluster is reduced to an *abstract state*: which validators are ahead
+by term, log position and commit point, without their names or the numbers. Every second run picks
+the least visited state, and among those the riskiest. It repeats an earlier schedule up to that
+state, and continues with new stages. This follows Gulcan et al., "Model-Guided Fuzzing of
+Distributed Systems" (ModelFuzz, 2024).
 
-Each seed is a search of its own, so that it means the same in every sweep and on every worker.
+Each seed is a short search of its own, so that its result doesn't depend on other seeds.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ MAX_DELIVERIES: Final = {"crash": 24_000, "byzantine": 8_000}
 FRESH_EVERY: Final = 2
 """Every run with a multiple of this number draws a new cluster and a whole new schedule."""
 MAX_LAG: Final = 2
-"""The cap on a validator's rank, and on the count of elections, in an abstract state."""
+"""Ranks and counts of elections are capped at this, which keeps the number of states small."""
 
 
 class State(NamedTuple):
@@ -119,8 +120,9 @@ def _ranks(values: Sequence[Any]) -> list[int]:
 def search_stages(
     base: Scenario, model: FaultModel, seed: int, further: tuple[str, ...]
 ) -> Outcome:
-    """Run one seed's search, and return the outcome of its first run that doesn't pass, or else of
-    its last. Digest and coverage are those of all its runs. Raises ``CantDraw``."""
+    """Run one seed's search until a run doesn't pass, and return the last run's outcome, with the
+    digest and coverage of all runs. ``further`` names optional checks to add. Raises ``CantDraw``
+    if the scenario allows no such faults."""
     outcomes: list[Outcome] = []
     max_deliveries = MAX_DELIVERIES[declared(base).fault_model]
     for scenario, outcome in searched(base, model, seed, further):
@@ -139,9 +141,8 @@ def searched(
     # For each state, the schedule that reaches it in the fewest stages, and their number.
     shortest_way: dict[State, tuple[Scenario, int]] = {}
     for run in range(RUNS):
-        if (
-            run % FRESH_EVERY and shortest_way
-        ):  # continue from the riskiest of the least visited states
+        # Continue from the riskiest of the least visited states, or else start afresh.
+        if run % FRESH_EVERY and shortest_way:
             state = min(
                 shortest_way,
                 key=lambda candidate: (

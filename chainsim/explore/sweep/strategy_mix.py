@@ -1,13 +1,13 @@
 """Decides which search strategies each seed of a default ``chainsim explore`` runs.
 
-The default strategy, ``swarm``, mixes the others, which ``strategies.py`` describes. Their shares
-follow what each finds per CPU second. They rest on small samples of bugs, with about 10 CPU seconds
-for each bug and strategy. They depend only on the job and the seed, never on measured time, so a
-seed is the same in every sweep.
+That command runs a scenario under many seeds (a *sweep*), and a *strategy* chooses each seed's
+faults. The default strategy mixes those of ``strategies.py``. Each gets a share according to the
+bugs that it found per CPU second, in small experiments of about 10 seconds per bug. The mix never
+depends on measured time, so a seed does the same in every sweep.
 
-A protocol *runs alone* if seeds also run it without ledger and clients, as they do for users' own
-protocols. The fault kind ``mangle`` hits the messages of chosen rounds, so it needs a protocol
-whose messages chainsim can read.
+For a user's own protocol, each seed also *runs it alone*: without ledger and clients, which is much
+faster. The fault kind ``mangle`` drops or delays the messages of chosen rounds, so it needs a
+protocol whose messages chainsim can read.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
 
 TIMED: Final = "swarm"
-"""The strategy of a seed's plain run, whose faults start at drawn times."""
+"""The basic strategy, in which faults start at random times. It shares the name of the default."""
 AIMED: Final = "aimed"
 TWINS: Final = "twins"
 STAGES: Final = "stages"
@@ -51,18 +51,17 @@ TURNS: Final = {
     ),
 }
 # fmt: on
-"""Fault model -> the strategies of consecutive seeds, for protocols that rule out ``mangle``.
-
-A seed of ``stages`` has several long runs, so that strategy gets few turns.
+"""For protocols that rule out ``mangle``: fault model -> the cycle of strategies that consecutive
+seeds take in turn. ``stages`` is rare, because each of its seeds makes several long runs.
 """
 REPLACED: Final = (TWINS, BYZZFUZZ)
-"""The strategies that are skipped if the protocol also runs alone, because they then found no
-further bug. Each of the others has found a stall or a fork that those runs miss."""
+"""The strategies that are skipped if the protocol also runs alone. In experiments they found no bug
+that the runs alone missed, whereas each of the other strategies did."""
 PERIODS: Final = {STAGES: 256, STALE: 37, BYZZFUZZ: 19, LOCKS: 17, TWINS: 16, AIMED: 4}
 """For protocols that allow ``mangle``, one seed in this many adds a run of the strategy."""
 LEDGER_SEEDS: Final = 5
-"""The seeds of the strategy ``ledger`` that each seed of a market adds. They take about four fifths
-of its time."""
+"""For a scenario with a market, each seed also makes this many runs of the ledger without
+consensus. They take about four fifths of the seed's time."""
 MAX_SEED: Final = 2**63 - 1
 
 
@@ -73,7 +72,7 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
     """
     base = job.base
     if has_market(base):
-        seeds = ((seed * LEDGER_SEEDS + place) % MAX_SEED for place in range(LEDGER_SEEDS))
+        seeds = ((seed * LEDGER_SEEDS + index) % MAX_SEED for index in range(LEDGER_SEEDS))
         return [(TIMED, seed), *((LEDGER, ledger_seed) for ledger_seed in seeds)]
     parts = _full_runs(job, seed)
     if not runs_alone(base, job.model):
@@ -102,9 +101,10 @@ def _full_runs(job: Job, seed: int) -> list[tuple[str, int]]:
         turn = AIMED
     if turn not in allowed:
         return [(TIMED, seed)]
-    # Only the run with timed faults keeps all that is specific to the user's scenario.
+    # The other strategies drop the scenario's assets, faults and latency limit. If it has any, add
+    # a run with timed faults, which keeps them.
     is_specific = has_assets(base) or bool(base.faults) or base.expect.within is not None
-    return [(TIMED, seed)] * is_specific + [(turn, seed)]
+    return [(TIMED, seed), (turn, seed)] if is_specific else [(turn, seed)]
 
 
 def suitable(base: Scenario) -> tuple[str, ...]:
@@ -115,6 +115,7 @@ def suitable(base: Scenario) -> tuple[str, ...]:
 
 
 def _full_strategies(base: Scenario) -> tuple[str, ...]:
+    """The strategies with full simulations that suit the scenario's protocol."""
     names = dict.fromkeys(TURNS[declared(base).fault_model])
     return tuple(name for name in names if name != STALE or stale_kinds(base, FaultModel()))
 

@@ -2,6 +2,7 @@
 
 A *trace* (or journal) is a node's log of events, and a ``History`` reads one. The merged records
 are fed to the same checks and measurements as a simulation's, which are called the *judge* here.
+A *party* is an institution that sends transactions through its own client.
 
 Records are merged by their machines' clocks, which differ. For checks that compare times across
 machines, causes are moved earlier and results later by the maximum clock error.
@@ -23,8 +24,9 @@ and ``waits`` the unrecorded outages.
   Its payment is dated by its block.
 - No trace shows the links: ``participation`` and ``no-needless-view-change`` are not judged.
 
-A party is not down between calls of ``submit``. A node that the others don't admit counts as cut
-off (``admissions``). With historical dates, only the next DAY_OPEN makes an obligation late.
+A party's client runs only during a call of ``submit``, so the time between calls is no outage. A
+node whose connections the others reject counts as cut off (``admissions``). If the ledger's dates
+lie in the past, the wall clock makes no payment late; only the opening of the next day does.
 """
 
 from __future__ import annotations
@@ -97,16 +99,19 @@ class _Judge(Simulation):
 
     FOLLOWS_PLAN = False
 
-    def __init__(self, found: Collection, recorder: Recorder) -> None:
-        self._found: Final = found
-        absent, genesis = frozenset(found.absent), found.folder.spec.genesis
-        super().__init__(found.scenario, recorder, absent, world=_DeployedWorld, genesis=genesis)
+    def __init__(self, collection: Collection, recorder: Recorder) -> None:
+        self._collection: Final = collection
+        absent, genesis = frozenset(collection.absent), collection.folder.spec.genesis
+        super().__init__(
+            collection.scenario, recorder, absent, world=_DeployedWorld, genesis=genesis
+        )
 
     def honest_clients(self) -> Mapping[NodeId, str]:
-        return {client.node: client.folder.id for client in self._found.clients}
+        return {client.node: client.folder.id for client in self._collection.clients}
 
     def is_idle_change(self, record: Record) -> bool:
-        """Whether the record starts or stops the process of a client without an open request."""
+        """Whether the record starts or stops a client that has no open request, which is no
+        fault."""
         return (
             isinstance(record, NodeChanged)
             and record.node in self.context.clients
@@ -127,7 +132,8 @@ class Collection:
         stored = {
             folder.id: _stored_blocks(folder) for folder in folders if folder.id in ledger_nodes
         }
-        # Read clients first: every result that they have is then in the validators' journals.
+        # Nodes may still be running. Read the clients first, so that every result which they have
+        # is also in the validators' traces.
         clients = [History(folder, client_id(folder.id, ledger_nodes)) for folder in folders]
         validators = [
             History(folder, id_) for id_ in ledger_nodes for folder in folders if folder.id == id_
@@ -168,15 +174,16 @@ class Collection:
         """Clients whose journals lost requests or results."""
         given = {client.node for client in clients}
         self.uncollected: Final = [id_ for id_ in self.unknown if id_ not in given]
-        """Clients with requests in the chain, whose folders were not named."""
+        """Clients that have requests in the chain, but whose folders the user didn't pass."""
         incomplete = survey.incomplete.union(self.cut)
         self._incomplete: Final = {
             history.node: history for history in self.validators if history.node in incomplete
         }
-        """Validators that may have run on after a journal breaks off."""
+        """Validators whose traces break off, although they may have kept running."""
         is_minority = len(dict(survey.replaced)) < self.folder.spec.genesis.committee.quorum
         self._replaced: Final = survey.replaced if is_minority else ()
-        """(node, height) of blocks that were later replaced, if less than a quorum had any."""
+        """(node, height) of each block that a node executed and later replaced by another. Empty if
+        a quorum of nodes did so."""
         self._error_us: Final = error_us
         self._last_us: Final = {
             history.node: history.last_us for history in (*self.validators, *self.clients)
@@ -197,7 +204,8 @@ class Collection:
         judge.measurement.settlements.calendar = RealCalendar(
             origin_us, first_real_day(self.folder)
         )
-        # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
+        # Block times count from the deployment, but records from the start of the traces. Widen the
+        # allowed clock drift to cover that offset; the checks allow twice the drift.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
             judge.context,
@@ -208,7 +216,8 @@ class Collection:
                 if client.node not in self.unknown
             },
         )
-        # One pass feeds the judge in the order of time, and ``ordered`` in the lenient order.
+        # One pass feeds the judge in the order of time, and the checks in `ORDERED` in the order
+        # that allows for clock skew.
         ordered, lenient = CheckSuite(context, ORDERED), Recorder()
         ordered.listen(lenient)
         admissions = Admissions(self.folder.spec.genesis.committee, self.validators)
@@ -244,8 +253,8 @@ class Collection:
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
-        """Yields the merged records, and passes them to ``judge`` and ``waits``. The judge gets
-        neither the final shutdowns nor the starts and stops of a client that awaits no result."""
+        """Yields the merged records, and passes them to ``judge`` and ``waits``. Stops that are no
+        outages are kept from the judge: the final shutdowns, and those of idle clients."""
         for client in self.clients:
             judge.recorder.take(NodeChanged(0, client.node, "up"))
         for traced in _merged((*self.validators, *self.clients), self._replaced):
@@ -278,7 +287,7 @@ class Collection:
             for history in self.validators
         }
         stopped = {history.node for history in self.validators if history.snapshot is not None}
-        # The reasons why some validators take no part. Only a clean stop writes a snapshot.
+        # Why a validator takes no part, if known. One that has a snapshot was stopped cleanly.
         standing = {
             id_: "not admitted" if node.up else "stopped"
             for id_, node in nodes.items()
@@ -316,8 +325,9 @@ def _survey(clients: Sequence[History], validators: Sequence[History], folder: F
 
 
 def _lost_records(client: History, survey: Survey) -> bool:
-    """Whether truncated trace files explain all of a client's missing requests and results. False
-    if the client's folder has a request file that lacks one of the missing requests."""
+    """Whether a client's requests or results are missing merely because its trace was truncated.
+
+    That is not so if the client's separate log of sent requests (``INTENTS``) lacks one too."""
     missing = survey.unrecorded_requests(client.node)
     if not client.breaks_off or not missing:
         return client.breaks_off and bool(client.lost_results)
@@ -390,9 +400,8 @@ def _merged(nodes: Iterable[History], replaced: Container[tuple[NodeId, int]]) -
     reached_height, now_us = 0, min(head.at_us for head in heads.values())
     while heads:
         source = min(heads, key=lambda stream: heads[stream].at_us)
-        if (
-            _required_height(heads[source], replaced) > reached_height
-        ):  # rare, so only then ask the others
+        # If the earliest record needs a block that is still to come, take another trace's first.
+        if _required_height(heads[source], replaced) > reached_height:
             ready = [
                 stream
                 for stream in heads

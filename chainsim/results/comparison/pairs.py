@@ -1,7 +1,10 @@
-"""Matches the steps and deals of a run with those of the same run without faults.
+"""Pairs each planned transaction of a run with its counterpart in the same run without faults, so
+that a report can say what the faults changed.
 
-A *step* is a planned transaction, and a *deal* a trade or queued payment that a step opens. The run
-without faults is called *undisturbed*. A step's ``Place`` says which deal and accounts it concerns.
+The run with faults is called *disturbed*, and the other *undisturbed*. A *step* is a planned
+transaction, and a *deal* a trade or queued payment that a step opens. A deal gets a pair of its own
+if the ledger ends it without any step, as when it expires. A step's ``Place`` says which deal and
+accounts it concerns.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ class Pair(NamedTuple):
     undisturbed: Outcome
     disturbed: Outcome
     is_late: bool
-    """Whether an outcome of the run without faults came noticeably later, or never."""
+    """Whether the faults delayed the outcome noticeably, or prevented any outcome."""
     is_deal: bool = False
 
     @property
@@ -36,14 +39,16 @@ class Pair(NamedTuple):
 
     @property
     def differs(self) -> bool:
-        one, other = self.undisturbed, self.disturbed
-        if one.code != other.code:
+        before, after = self.undisturbed, self.disturbed
+        if before.code != after.code:
             return True
-        return one.postings != other.postings and Counter(one.postings) != Counter(other.postings)
+        postings = before.postings
+        return postings != after.postings and Counter(postings) != Counter(after.postings)
 
     @property
     def deal(self) -> Key:
-        """The key of the step's trade, payment, sealed bid or verb, or else one of its own."""
+        """A key that is shared by all steps of one trade, payment, sealed bid or verb. Any other
+        step has a key of its own."""
         name = self.place and self.place.subjects and self.place.subjects.deal
         if not name and self.step.verb:
             name = f"verb {self.step.verb.id}"
@@ -61,30 +66,34 @@ class Pair(NamedTuple):
 
 
 def pairs(
-    one: Outcomes, other: Outcomes, places: Sequence[Place | None], late_us: int
+    baseline: Outcomes, faulty: Outcomes, places: Sequence[Place | None], late_us: int
 ) -> list[Pair]:
-    """Match the planned steps of run ``one`` (no faults) with those of ``other``, in plan order.
-    Each deal follows its last step. ``places`` describe the steps of ``other``."""
+    """Pair the planned steps of the run ``baseline`` with those of the run ``faulty``.
+
+    The pairs are in the plan's order, and a deal's pair follows its last step. Steps that only the
+    baseline has come first. ``places`` describes the steps of ``faulty``, and a delay of more than
+    ``late_us`` counts as late."""
     unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
-    for row in reversed(one.requests.planned):
+    for row in reversed(baseline.requests.planned):
         if step := row.plan:
             unmatched[step.at_us, step.party, step.operation].append(row)
     places = [
-        place or _unordered(row) for row, place in zip(other.requests.planned, places, strict=True)
+        place or _unordered(row) for row, place in zip(faulty.requests.planned, places, strict=True)
     ]
     indexed_pairs: list[tuple[int, Pair]] = []
     last_steps = {
         place.subjects.deal: index for index, place in enumerate(places) if place and place.subjects
     }
-    for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
+    for index, (row, place) in enumerate(zip(faulty.requests.planned, places, strict=True)):
         if (step := row.plan) is None or step.fault is not None:
             continue
+        # If Byzantine parties refuse to sign the step, match it as it was meant to be signed.
         intended = step.opposition.intended if step.opposition else step
         twins = unmatched[intended.at_us, intended.party, intended.operation]
         twin = twins.pop() if twins else None
-        results = one.of_step(twin), other.of_step(row)
+        results = baseline.of_step(twin), faulty.of_step(row)
         indexed_pairs.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))
-        fates = one.of_deal(twin), other.of_deal(row)
+        fates = baseline.of_deal(twin), faulty.of_deal(row)
         if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
             deal = place and place.subjects and place.subjects.deal
             last = last_steps[deal] if deal else index
@@ -94,21 +103,21 @@ def pairs(
     indexed_pairs.sort(key=lambda item: (item[0], item[1].is_deal))
     missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
     only_undisturbed = [
-        Pair(step, None, None, one.of_step(row), Outcome(), True) for step, row in missing
+        Pair(step, None, None, baseline.of_step(row), Outcome(), True) for step, row in missing
     ]
     return [*only_undisturbed, *(pair for _, pair in indexed_pairs)]
 
 
-def _is_late(one: Outcome, other: Outcome, late_us: int) -> bool:
-    if not one.code or not other.code:
-        return bool(one.code)
+def _is_late(baseline: Outcome, faulty: Outcome, late_us: int) -> bool:
+    if not baseline.code or not faulty.code:
+        return bool(baseline.code)
     # A deal expires at its deadline, whichever block records that.
-    return one.code != "expired" and other.at_us - one.at_us > late_us
+    return baseline.code != "expired" and faulty.at_us - baseline.at_us > late_us
 
 
 def _unordered(row: RequestRow) -> Place | None:
-    """Makes a ``Place`` that names the deal of a step which has no place in the plan's order; None
-    for steps outside deals."""
+    """Makes a ``Place`` for a step that the planner gave none, so that it is still grouped with its
+    deal. Returns None if the step belongs to no deal."""
     if row.plan is None or not row.plan.type.startswith(("DVP_", "PAYMENT_", "BID_")):
         return None
     return Place(0, subjects_of(row.plan.party, body_of(row.plan)))

@@ -2,7 +2,9 @@
 
 The run with faults is called *disturbed*, and the other *undisturbed*. A *step* is a transaction
 that the scenario plans, and a ``move`` is an investor's change of custodian. A party is *absent*
-while its client is down or cut off. *Headroom* is what a limit on a series' holders still allows.
+while its client is down or cut off. *Headroom* is what a limit on a series' holders, such as a
+maximum number of investors, still allows. A *censor* is a validator that ignores a party's
+requests.
 """
 
 from __future__ import annotations
@@ -59,17 +61,18 @@ MAX_ROWS: Final = 200
 
 
 class Overtake(msgspec.Struct, frozen=True, kw_only=True):
-    """A ``move`` of ``subject`` to the custodian ``to``, and a step that used an old account."""
+    """A ``move`` of the investor ``subject`` to the custodian ``to`` that overtook a step, so that
+    the step used an account which the investor had left."""
 
     subject: str
     to: str
     source: str
-    """The move's place in the scenario."""
+    """The scenario entry that plans the move."""
     at_us: int
     """When the move left the account."""
     account: str
     deal: str
-    """The noun of the step's verb, such as ``sale``; empty if it was planned after the move."""
+    """What the step was part of, such as ``sale``; empty if it was planned after the move."""
     step: int
     """The step's position in the plan."""
     is_credit: bool
@@ -121,7 +124,8 @@ class Cause(msgspec.Struct, frozen=True):
 
     @property
     def root(self) -> Cause:
-        """The cause without the step at which it took effect, if it blames something else."""
+        """The cause without the details of the step that it hit, so that all steps which one
+        absence or outage hit have equal roots."""
         if self.kind == "absent":
             return replace(self, type="")
         is_blameless = self.kind == "unknown" or (self.outage and self.kind != "unfinished")
@@ -129,7 +133,9 @@ class Cause(msgspec.Struct, frozen=True):
 
 
 def joint(causes: Iterable[Cause | None]) -> Cause | None:
-    """One cause for several that acted together: all their absent parties, or else the first."""
+    """Merges causes that acted together. If any are absences, the result is one absence that lists
+    all their parties. Otherwise it is the first known cause, and ``slow`` only if there is no
+    other."""
     known = [cause for cause in causes if cause and cause.kind != "unknown"]
     absences = sorted(
         (cause for cause in known if cause.kind == "absent"), key=lambda cause: cause.party
@@ -195,7 +201,8 @@ class Cost(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Race(msgspec.Struct, frozen=True, kw_only=True):
-    """Two purchases that wanted the last headroom under a limit on holders, and changed places."""
+    """Two purchases of which a limit on holders allowed only one, and whose order the faults
+    swapped."""
 
     series: str
     winner: str

@@ -1,12 +1,14 @@
-"""Takes each *verb*, a scenario's action such as a sale, from its first step (transaction) to its
-outcome.
+"""Advances each *verb*, a scenario's action such as a sale, from its first *step* (transaction) to
+its outcome. This is part of the dispatcher, which sends a scenario's planned transactions.
 
-``verb_run`` has the states of one verb; this module acts on their changes, and records them. After
-a refusal, the later steps are dropped, and a *clean-up* releases what the verb has reserved or
-opened. Its transactions are outside the plan, so that positions in the plan stay valid.
+A ``VerbRun`` has the state of one verb; this module reacts to its changes, and records them in the
+trace. After a refusal, the later steps are dropped, and a *clean-up* sends extra transactions that
+release what the verb has reserved. A step is *held* while it waits for another; ``holds.review``
+checks whether held steps may go now, and a step's ``followers`` are those that wait for it.
 
-A *repetition* is a verb with the same reference (idempotency key) as an earlier one. A *lane* is
-one customer's part of a move to a new custodian, and a *seat* is a place in the validator set.
+A *repetition* is a verb with the same reference (idempotency key) as an earlier one, its ``first``.
+A *lane* is one customer's part of a move to a new custodian, and a *seat* is a place in the
+validator set.
 """
 
 from __future__ import annotations
@@ -63,13 +65,13 @@ class VerbProgress:
         self.runs: Final[dict[str, VerbRun]] = {}
         """The verbs by id."""
         self._concluded: Final[set[str]] = set()
-        """The ids of the verbs with a reference that have their outcome."""
+        """The ids of the finished verbs that have a reference, and so may be repeated."""
         self._repetitions: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
         """By id of a verb that has no outcome yet, the repetitions that wait for it."""
         self._paused: Final[list[VerbRun]] = []
-        """The verbs whose clean-up waits for the end of a pause."""
+        """The verbs whose clean-up waits because the ledger is paused."""
         self._unpaused_us = -1
-        """When a client last learnt that it has ended a pause."""
+        """When the last transaction that ended a pause of the ledger was confirmed."""
 
     def run_of(self, step: DispatchStep) -> VerbRun:
         return self.runs[step.plan.run_id]
@@ -92,7 +94,7 @@ class VerbProgress:
     def add_step(self, run: VerbRun, step: DispatchStep) -> None:
         """Give a verb its next step, which is due."""
         if run.skipped and run.steps[-1].state == "done":
-            # The verb has passed over its steps so far, and others have begun to wait for it since.
+            # All steps so far were skipped, so the steps that wait for them must wait for this one.
             step.followers = run.steps[-1].followers
         if step.plan.lane and not run.steps:
             self._moves.on_begun(step.plan.lane, run)
@@ -104,7 +106,8 @@ class VerbProgress:
     # Going on
 
     def drop(self, now_us: int, step: DispatchStep) -> None:
-        """End a step unsent: that of a repetition or of a failed verb, or else a needless one."""
+        """End a step without sending it: its verb is a repetition or has failed, or the step is
+        not needed."""
         run = self.run_of(step)
         if run.verb.first:
             run.give_up(E_DUP if run.verb.is_conflict else REPEAT)
@@ -112,18 +115,19 @@ class VerbProgress:
             self._conclude(now_us, run)
         elif not run.failure:
             self._skip(now_us, run, step)
-        elif step is not run.current:  # which was recorded when it was given up
+        elif step is not run.current:  # `give_up` has already recorded the current step
             self._note_dropped(now_us, step, run.failure)
         step.state = "done"
 
     def _skip(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
+        """Count a step that is not needed as succeeded, and end the verb if it was the last."""
         self._note_dropped(now_us, step, NEEDLESS)
         run.skipped.append(run.succeeded)
         run.succeeded += 1
         if run.succeeded < run.verb.length:
             return
         spec = run.verb.spec
-        if spec.admit:  # Only a withdrawn admission passes over its vote.
+        if spec.admit:  # Its last step, the vote, is skipped only if the admission was withdrawn.
             self.candidates.unseated.add(spec.admit)
             self.note_seat(now_us, run, "withdrawn")
             self._conclude(now_us, run)
@@ -133,20 +137,20 @@ class VerbProgress:
         self._on_succeeded(now_us, run)
 
     def give_up(self, now_us: int, run: VerbRun, code: str) -> None:
-        """Fail a verb at its current step, which the ledger has not refused."""
+        """Fail a verb at its current step for a reason of the dispatcher's, such as a deadline."""
         assert run.current is not None
         run.give_up(code)
         self._note_dropped(now_us, run.current, code, is_cause=True)
         self._on_failed(now_us, run)
 
     def on_done(self, now_us: int, step: DispatchStep) -> None:
-        """Go on after a verb's step that has its last result, or was dropped."""
+        """Advance a verb after one of its steps has got its final result, or was dropped."""
         run = self.run_of(step)
         if isinstance(step, CleanUp):
             self._on_cleaned(now_us, run, step)
         else:
             run.unfinished -= 1
-            if step is run.current and step.operation:  # only a step that was sent has one
+            if step is run.current and step.operation:  # an unsent step has no operation
                 self._on_result(now_us, run, step)
         self._forget_if_over(run)
 
@@ -185,6 +189,7 @@ class VerbProgress:
         self._forget_if_over(run)
 
     def _conclude(self, now_us: int, run: VerbRun) -> None:
+        """Record a verb's outcome, and release the repetitions that wait for it."""
         self.candidates.end(now_us, run)
         first = run.steps[0]
         if first.plan.lane:
@@ -206,7 +211,7 @@ class VerbProgress:
     # Cleaning up
 
     def _clean_up(self, now_us: int, run: VerbRun) -> None:
-        """Hold the next transaction of a clean-up, or conclude the verb if none is left."""
+        """Queue the next transaction of a clean-up, or conclude the verb if none is left."""
         failed = run.current
         if not run.undo or failed is None:
             self._conclude(now_us, run)
@@ -221,7 +226,8 @@ class VerbProgress:
 
     def _on_cleaned(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
         run.on_cleaned(step)
-        # The reply to the end of the pause may have overtaken the reply to this refusal.
+        # If the ledger is paused, retry after the pause. But retry at once if the pause has ended
+        # since the step was sent: the reply that said so may have overtaken this refusal.
         if step.code == E_PAUSED and self._unpaused_us < step.sent_us:
             self._paused.append(run)
             self._conclude(now_us, run)
@@ -238,7 +244,7 @@ class VerbProgress:
     # Records
 
     def note_seat(self, now_us: int, run: VerbRun, seat: Seat) -> None:
-        """Record what a verb has done to its subject's seat."""
+        """Record how a verb has changed the membership of the validator that it is about."""
         run.seat = seat
         last = run.steps[-1]
         self._effects.append(records.SeatDecided(now_us, last.client, _position(last), seat))

@@ -1,4 +1,5 @@
-"""The state of the ordered network: pairs of hosts, their connections, and the messages on them.
+"""The state of the simulated network in which messages arrive in order, as over TCP: pairs of
+hosts, their connections, and the messages on them.
 
 The two ends of a pair are its *sides* 0 and 1. A connection has a *stream* of undelivered messages
 in each direction. Routes and streams are indexed by the side that sends.
@@ -22,14 +23,15 @@ class Pair:
 
     routes: tuple[Route, Route]
     reported: bool
-    """Whether both nodes get ``LinkChanged``. If so, they keep a connection open at all times.
-    Otherwise they connect when they have something to send."""
+    """Whether both nodes get a ``LinkChanged`` event when the link goes up or down. If so, they
+    keep a connection open at all times. Otherwise they connect when they have something to send."""
     latest: Connection | None = None
     """The pair's newest connection; all older ones are reset."""
     open: list[Connection | None] = field(default_factory=lambda: [None, None])
     """For each end, the connection that it reads from; it may not have noticed a reset yet."""
     known: list[Connection | None] = field(default_factory=lambda: [None, None])
-    """For each end, the connection that its node knew of when it queued its current messages."""
+    """For each end, the connection that its node believes it is sending on. If that is not the live
+    connection, the node's messages are lost."""
     is_dialling: bool = False
     """Whether an attempt to connect is scheduled."""
     draws: int = 0
@@ -85,7 +87,8 @@ class Segment:
     """When the message's first transmission was lost."""
     is_dropped: bool = False
     word: int = 0
-    """The random bits of the first transmission. Only the TCP model uses this and later fields."""
+    """The random number drawn for the first transmission. This and the following fields serve only
+    the detailed TCP model."""
     queued_us: int = 0
     attempts: int = 0
     missing: int = 0

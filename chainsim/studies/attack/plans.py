@@ -1,12 +1,16 @@
-"""Plans ``chainsim attack``: for each goal, what theory allows, and which attack demonstrates it.
+"""Plans ``chainsim attack``, which asks what a coalition of institutions could do to a market.
 
-The attackers are the *members* of a coalition, and their *seats* are the validators that they run.
-A goal's *threshold* is the number of seats that it needs, from which its *prospect* follows:
+For each goal (``Aim``), such as halting the network or keeping a freeze order out of the ledger,
+``Planner`` returns either an attack to simulate, or the result if there is nothing to simulate. A
+goal's result is called a ``row``, since it is one row of the command's table.
+
+The attackers are the coalition's *members*, and their *seats* are the validators that they run. A
+goal's *threshold* is the number of seats that it needs, from which its *prospect* follows:
 impossible, possible or certain. Members may also reach a goal by other *means*: by a *power* that
 the ledger grants their roles, or as the *entry node* through which a party sends its requests.
 
-A ``row`` is one goal's result. A *purse* is an outsider's cash that a payment can move, and an
-*excerpt* the part of the user's scenario that leads up to an attack.
+A *purse* is the cash of a party outside the coalition, from which the attacked payments are made.
+An *excerpt* is the part of the user's scenario that leads up to an attack.
 """
 
 from __future__ import annotations
@@ -48,7 +52,8 @@ PREREQUISITES: Final = {
     Aim.HALT: ("DAY_OPEN",),
     Aim.VETO_BID: ("DAY_OPEN", "FX_FIX", "SERIES_DEFINE", "AUCTION_OPEN"),
 }
-"""For a goal, the types of transaction whose loss has the same effect as reaching that goal."""
+"""Goal -> the transactions that the market needs beforehand. Dropping one of them reaches the goal
+too: without AUCTION_OPEN, for example, there can be no bid."""
 UNTRIED_ANSWERS: Final = {
     Untried.NO_BID: Answer.NOT_APPLICABLE,
     Untried.NO_LICENCE: Answer.NOT_APPLICABLE,
@@ -61,26 +66,27 @@ UNTRIED_ANSWERS: Final = {
     Untried.FAILS_ANYWAY: Answer.NOT_SHOWN,
     Untried.INTERRUPTED: Answer.NOT_SHOWN,
 }
-"""The answer for a goal that no run tries, by the reason."""
+"""The reason why a goal is not simulated -> the answer that the table then gives."""
 
 
 class AttackPlan(msgspec.Struct, frozen=True):
-    """A goal's threshold, and the attack on it. The first step is the attacked request."""
+    """The attack to simulate for one goal. ``steps`` are the transactions to send after the
+    ``excerpt``; the first is the one that the members attack."""
 
     row: GoalResult
     subject: Subject
     excerpt: Excerpt
     steps: tuple[Step, ...]
     behaviour: str = "veto"
-    """Empty if the members need no Byzantine behaviour."""
+    """The Byzantine behaviour of the members' validators; empty if they need none."""
     slack_us: int = 0
     """The time from the attacked request to its deadline, if it has one."""
     switched_off: tuple[str, ...] = ()
-    """The members' observers that stop before the attacked request."""
+    """The members' non-voting nodes that are shut down to cut off the request's sender."""
 
 
 def untried(row: GoalResult, why: Untried) -> GoalResult:
-    """The result of a goal that has no demonstration."""
+    """Returns the result of a goal that is not simulated, for the reason ``why``."""
     answer = UNTRIED_ANSWERS[why]
     prospect = Prospect.POSSIBLE if answer is Answer.NOT_EXCLUDED else row.prospect
     return replace(row, answer=answer, untried=why, prospect=prospect)
@@ -93,7 +99,8 @@ def _without_seats(row: GoalResult, means: Means) -> GoalResult:
 
 
 def serves_operator(market: AttackedMarket, aim: Aim) -> bool:
-    """Whether a member, as an entry node, can swallow one of the goal's ``PREREQUISITES``."""
+    """Whether a member is an entry node of a party that sends one of the goal's ``PREREQUISITES``,
+    and so could drop it."""
     needed = PREREQUISITES.get(aim, ())
     senders = {step.party for step in market.plan if step.type in needed}
     return any(map(market.members.serve, senders))
@@ -137,10 +144,11 @@ class Planner:
         plan = self._by_nodes(row)
         if isinstance(plan, GoalResult):
             return self.with_powers(plan)
-        # An attack that may succeed is always made, so that a power never weakens its answer.
+        # Simulate any attack that may succeed, even if a power reaches the goal too. A run can
+        # answer "yes", while a power only gives "not excluded".
         if plan.row.prospect is not Prospect.IMPOSSIBLE:
             return plan
-        # Their seats don't suffice. Before a run shows that, look for ways that need no more seats.
+        # The members have too few seats. Look for other means, and else let the run show a failure.
         if self._market.powers.reach(aim):
             return self.with_powers(row)
         if self._is_possible_in_another_set(aim):
@@ -150,7 +158,8 @@ class Planner:
         return plan
 
     def with_powers(self, row: GoalResult) -> GoalResult:
-        """The result of a goal, given that the members' keys may do what their nodes did not."""
+        """Returns ``row``, changed to "not excluded" if the members' roles on the ledger let them
+        reach a goal that their nodes did not."""
         is_settled = row.answer in (Answer.YES, Answer.NOT_APPLICABLE)
         if is_settled or not self._market.powers.reach(row.goal):
             return row
@@ -158,9 +167,11 @@ class Planner:
         return untried(_without_seats(row, Means.ROLE), why)
 
     def _by_nodes(self, row: GoalResult) -> AttackPlan | GoalResult:
-        """The attack that the members' seats and entry nodes allow."""
+        """Returns the attack that uses the members' validators and entry nodes, or the result if
+        none can be simulated."""
         aim = row.goal
-        # A quorum can certify any state, and add validators of its own. So nothing is impossible.
+        # A quorum can certify any state, and add validators of its own. So a goal is not excluded
+        # for a quorum, even if there is no attack to simulate.
         lacks_attack = aim is Aim.FORGE or row.prospect is Prospect.IMPOSSIBLE
         if self._members.has_quorum and (lacks_attack or not self._members.honest):
             return untried(replace(row, needs=row.needs or self._members.quorum), Untried.QUORUM)
@@ -185,19 +196,21 @@ class Planner:
         members = self._members
         if Power.CHOOSE_VALIDATORS in self._market.powers.shown:
             return True
-        # They gain most by removing leaders: the lead passes to them, or at last to all validators.
+        # Remove the validators that may lead first. That leaves the lead to the members or, once no
+        # listed leader is left, to all validators.
         targets = sorted(self._market.powers.removable, key=lambda id_: id_ not in members.leaders)
         remaining = list(members.validators)
         for target in targets[: max(0, len(remaining) - FEWEST)]:
             remaining.remove(target)
-            there = thresholds_for(self._market.scenario, remaining, members.seated)
-            needed = there[GOALS[aim]].possible
+            thresholds = thresholds_for(self._market.scenario, remaining, members.seated)
+            needed = thresholds[GOALS[aim]].possible
             if needed is not None and len(members.seated) >= needed:
                 return True
         return False
 
-    def _keep_out(self, plan: AttackPlan) -> AttackPlan:
-        """Let an entry node swallow the plan's request, if its sender uses a member as one."""
+    def _via_entry_node(self, plan: AttackPlan) -> AttackPlan:
+        """If the sender of the attacked request uses a member as its entry node, returns the plan
+        in which that node drops the request. Otherwise returns ``plan``."""
         members, sender = self._members, plan.steps[0].from_
         if not members.serve(sender):
             return plan
@@ -207,7 +220,7 @@ class Planner:
             return replace(plan, behaviour="fake-payment")
         if members.can_cut_off(sender):
             return replace(plan, behaviour="", switched_off=members.route(sender))
-        return plan  # no fault makes an observer lie, but their seats may suffice
+        return plan  # a non-voting node can't be made Byzantine, but the seats may suffice
 
     def _halt(self, row: GoalResult) -> AttackPlan:
         # The last purse is that of the payer whom the members can least easily deceive.
@@ -215,16 +228,16 @@ class Planner:
         plan = AttackPlan(row, purse.subject, opening, (purse.payment(opening),))
         if row.prospect is Prospect.CERTAIN:
             plan = replace(plan, behaviour="silent")
-        return self._keep_out(plan)  # if even the least exposed payer depends on a member
+        return self._via_entry_node(plan)  # if even the least exposed payer depends on a member
 
     def _veto_freeze(self, row: GoalResult) -> AttackPlan:
         excerpt, order, purse = self._market.freeze()
-        return self._keep_out(AttackPlan(row, purse.subject, excerpt, (order,)))
+        return self._via_entry_node(AttackPlan(row, purse.subject, excerpt, (order,)))
 
     def _delay_freeze(self, row: GoalResult) -> AttackPlan:
         excerpt, order, purse = self._market.freeze()
         plan = AttackPlan(row, purse.subject, excerpt, (order, purse.payment(excerpt)))
-        return plan if self._members.may_lead else self._keep_out(plan)
+        return plan if self._members.may_lead else self._via_entry_node(plan)
 
     def _veto_bid(self, row: GoalResult) -> AttackPlan | GoalResult:
         target = self._market.bid()
@@ -236,10 +249,10 @@ class Planner:
         if slack_us < self._market.delay_us and delay.prospect is not Prospect.IMPOSSIBLE:
             row = replace(row, means=delay.means, needs=delay.needs, prospect=Prospect.POSSIBLE)
         elif row.prospect is not Prospect.IMPOSSIBLE or self._members.serve(bid.from_):
-            # The planned close counts on this bid, so the ledger would refuse it after a veto.
+            # The planned close of the auction assumes this bid, and would be refused without it.
             context = tuple(step for step in excerpt.context if not _closes(step, bid))
             excerpt = excerpt._replace(context=context)
-        return self._keep_out(AttackPlan(row, subject, excerpt, (bid,), slack_us=slack_us))
+        return self._via_entry_node(AttackPlan(row, subject, excerpt, (bid,), slack_us=slack_us))
 
     def _spend_twice(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[0], self._market.opening
@@ -253,7 +266,7 @@ class Planner:
         payers = [purse.source.owner, *self._market.outsiders(*PAYING_ROLES)]
         if any(map(members.serve, payers)):
             row = _without_seats(row, Means.ENTRY_NODE)
-        elif all(map(members.route, payers)):  # all of them believe only honest nodes
+        elif all(map(members.route, payers)):  # all payers ask only honest entry nodes
             row = replace(row, needs=members.quorum, prospect=Prospect.IMPOSSIBLE)
             if members.has_quorum:
                 return untried(row, Untried.QUORUM)
@@ -272,7 +285,7 @@ class Planner:
         plan = self._removal(row, self._members.seated[0], signers)
         if self._is_smallest_set or len(signers) < self._members.quorum:
             plan = replace(plan, behaviour="")  # the ledger itself refuses this removal
-        return self._keep_out(plan)
+        return self._via_entry_node(plan)
 
     def _expel(self, row: GoalResult) -> AttackPlan:
         plan = self._removal(row, self._members.honest[0], self._members.seated)
@@ -291,10 +304,10 @@ class Planner:
             later_us = excerpt.at_us + market.step_us
             excerpt = Excerpt((*excerpt.context, suspension), later_us, excerpt.verbs)
         order = excerpt.send(market.licensor, revocation)
-        return self._keep_out(AttackPlan(row, Subject(firm), excerpt, (order,)))
+        return self._via_entry_node(AttackPlan(row, Subject(firm), excerpt, (order,)))
 
     def _forge(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[0], self._market.opening
-        half = purse.payment(opening, parts=2)  # which the forger doubles
+        half = purse.payment(opening, parts=2)  # pay half the cash; the forgery doubles the amount
         subject = replace(purse.subject, amount=purse.money.amount // 2 * 2)
         return AttackPlan(row, subject, opening, (half,), "forge-payment")

@@ -1,14 +1,14 @@
-"""Finds the *powers* of a dishonest group: the harm that its keys can do without any validator.
+"""Finds the *powers* of a dishonest group: the harm that its members can do just by sending
+transactions, without any validator. An example is a central bank's power to create money.
 
-An example is a central bank's power to create money. ``chainsim attack`` tries each known *way* (a
-sequence of transactions, in ``sequences.py``) on a ``Trial``, a private copy of the ledger. That
-ledger has the user's genesis and rules, after the planned registrations and licences.
+For each power, ``sequences.py`` lists known *ways*: sequences of transactions. ``chainsim attack``
+tries each on a ``Trial``, a private copy of the ledger with the user's genesis and rules. It tries
+first with the members' own keys, and then with all further keys that they can register or take
+over. A sequence that succeeds is reported as *evidence*.
 
-Each sequence runs first with the members' own keys, and then with those that they can register or
-recover. Other parties send only ordinary business, such as a bid at par, which the evidence marks.
-One party stands for all that the rules treat alike, and a bill of two days for the market's debt,
-without its limits on supply or holders. Sequences take milliseconds, except for the one that fills
-the payment queue.
+The trials are simplified. Parties outside the group send only ordinary business, such as a bid. One
+party stands for all that the rules treat alike. A two-day bill without any limits stands for the
+market's debt. So most sequences take only milliseconds.
 
 ``tests/properties/test_powers.py`` sends random transactions instead, and fails on a harm that no
 reported power explains.
@@ -84,16 +84,16 @@ class Powers:
             starts.append(self._enlarged)
         for start, way in product(starts, WAYS[power]):
             trial = start.copy()
-            gains = len(trial.steps)
+            key_steps = len(trial.steps)
             if subject := way(trial):
-                return PowerEvidence(power, subject, self._evidence(trial, gains))
+                return PowerEvidence(power, subject, self._evidence(trial, key_steps))
         return None
 
-    def _evidence(self, trial: Trial, gains: int) -> tuple[PowerStep, ...]:
-        """Describes a trial whose first ``gains`` steps gave the group more keys."""
-        steps = trial.steps[gains:]
+    def _evidence(self, trial: Trial, key_steps: int) -> tuple[PowerStep, ...]:
+        """Describes a trial whose first ``key_steps`` steps gave the group more keys."""
+        steps = trial.steps[key_steps:]
         # Of the keys that they gained, the evidence needs only those that sign a later step.
-        for gain in reversed(trial.steps[:gains]):
+        for gain in reversed(trial.steps[:key_steps]):
             party = getattr(gain.body, "party", "") or getattr(gain.body, "id", "")
             if not party or any(party in step.signers for step in steps if step.is_theirs):
                 steps.insert(0, gain)
@@ -116,8 +116,8 @@ class Powers:
 
 
 def _with_more_keys(trial: Trial) -> Trial:
-    """Register privileged parties, and take the keys of the institutions that no new party can
-    replace."""
+    """Give the group all the keys that it can get: register new parties with privileged roles, and
+    take over the keys of the ministry, the central bank and the victims' custodians."""
     # These roles are the central bank, the licensor and the ministry of finance. Below, a
     # ``dealer`` is a bank, and a ``vasp`` an exchange.
     for role in ("sbp", "pvara", "mof"):
@@ -141,7 +141,7 @@ def _set_up(plan: Iterable[Submission]) -> Iterator[Signed]:
         if transaction is None:
             continue
         body = transaction.body
-        # A firm can misuse its licence before the scenario takes it away.
+        # Skip suspensions and revocations: a firm can misuse its licence before it loses it.
         if tx.restraint_of(body):
             continue
         yield Signed((step.party, *step.cosigners), body)

@@ -1,32 +1,36 @@
 """Finds the highest value of a setting at which a limit holds and the network keeps up.
 
-For example, it finds the highest rate of payments with ``finality_p99 <= 1s``. A *load* is a
-workload with a steady rate, and its *backlog* the requests that are due but not final. Under
-*overload*, the backlog grows, and the *rate served* is what still gets through. A *collapse* is an
-overload that serves far less than the network could before. Values are strings such as "400/s".
+For example, it finds the highest rate of payments with ``finality_p99 <= 1s``. Values are strings
+such as "400/s". A *load* is a workload with a steady rate, and its *backlog* the requests that are
+due but not final. Under *overload*, the backlog grows, and the *rate served* is what still gets
+through. *Saturation* is where overload begins. A *collapse* is an overload that serves far less
+than the network could before.
 
-The search has two steps, and yields each run that it needs, so that its caller can run it anywhere.
+The search is a generator that yields each run that it needs, so that its caller can run it in any
+process. ``Search`` keeps the bounds of the bisection. There are two steps:
 
-1. Find a candidate. For a rate under a limit on latency, it is *predicted* as 97 % of the rate
-   served under overload. That begins with the scenario's own load at the range's low end, which
-   ends a hopeless search early, and a run without checks at the high end. If the prediction fails,
-   the search steps down by 12 %. If a short load misses the limit even there, short loads bisect
-   the rest of the range. Any other setting is bisected with short runs from the start.
-2. Confirm the candidate in a longer run, and lower it until that run passes. A prediction is
-   confirmed for at least 2,000 requests and eight latencies, and the lowest rate that failed may be
-   35 % above it. Any other result is confirmed in a load ten times as long as the scenario's. A run
-   is lengthened while it is too short to tell.
+1. Find a candidate. In general, this is a bisection with short runs. But if the setting is a rate
+   and the limit is on latency, the candidate can be *predicted* with fewer runs:
 
-The result is cautious, and no measured maximum:
+   - Try the lowest rate, and give up if even that fails.
+   - Overload the network, and take 97 % of the rate served.
+   - If that fails, go 12 % lower. If that fails too, bisect the rest of the range with short loads.
 
-- A bisected result at the edge of saturation is lowered by a margin of 2 %.
-- A rate stays up to 10 % below each failed rate whose backlog grew, even if that is below the
-  range.
-- It also stays below the rate served at the lowest rate that failed, unless that was a collapse. A
-  result above any overload's rate served says so.
+2. Confirm the candidate in a longer run, and lower it until that run passes. For a prediction, the
+   run has at least 2,000 requests and lasts at least eight times their latency; the lowest rate
+   that failed may be 35 % above the result. Otherwise the load is ten times as long as the
+   scenario's. A run that is too short for a verdict is lengthened.
 
-The reported bottleneck is that of the lowest value that fails. Unless the network kept up with that
-value, further runs test it (``chainsim/runs/load_tests/relief.py``).
+The result is a safe value, not a measured maximum:
+
+- A bisected result just below saturation is lowered by a margin of 2 %.
+- If the backlog grew at some rate, the result stays below that rate by the backlog's growth, up to
+  10 %. It may thus be below the searched range.
+- The result stays below the rate served at the lowest rate that failed, unless that was a collapse.
+  If any overload served less than the result, ``collapses_to`` says so.
+
+The reported *bottleneck*, such as the CPU, is that of the lowest value that fails. If the network
+fell behind there, further runs verify it (``chainsim/runs/load_tests/relief.py``).
 """
 
 from __future__ import annotations
@@ -58,8 +62,8 @@ from scenarios.tables.metrics import LOAD_PERCENTILES
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
 MAX_EXCESS: Final = Decimal("0.1")
-"""The largest share by which a backlog's growth lowers a result. A larger loss of throughput may be
-a collapse, such as a series of view changes, whose depth says nothing about lower rates."""
+"""The most by which a backlog's growth lowers a result, as a share of the rate. Faster growth may
+be a collapse, such as a series of view changes, and then says nothing about lower rates."""
 COLLAPSE_LENGTHENING: Final = 5
 """A rare burst can start a collapse, so after one a rate is confirmed this many times as long."""
 
@@ -74,10 +78,11 @@ PREDICTED_MARGIN: Final = Decimal("0.03")
 SCREENING_TOLERANCE: Final = Decimal("0.05")
 """The precision of a bisection with short loads, which can't tell closer rates apart."""
 STEP_DOWN: Final = MAX_EXCESS + TOLERANCE
-"""The step below a prediction that fails. It covers the largest margin, because the margin could
-discard any closer rate, and rates near saturation take the longest to confirm."""
+"""The share by which to lower a prediction that failed. The safety margins might rule out any
+closer rate anyway, and rates near saturation take the longest to confirm."""
 PREDICTED_TOLERANCE: Final = Decimal("0.15")
-"""The gap to a failed rate that needs no further confirming run: ``STEP_DOWN``, with rounding."""
+"""A predicted search stops once a passed and a failed rate are this close. It is ``STEP_DOWN``,
+plus room for rounding."""
 MEDIANS: Final = {
     **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
     **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
@@ -85,8 +90,8 @@ MEDIANS: Final = {
 """The latency percentiles under whose limits a capacity can be predicted, because they don't grow
 with a run's length. Each maps to the median of the same requests."""
 SCREENED: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
-"""A few slow requests decide the 99th percentile of a short load. So such a load only rules out a
-rate if this lower percentile misses the limit too."""
+"""Percentile -> a lower one. In a short load, a few slow requests decide the 99th percentile. So a
+short load rules out a rate only if the lower percentile misses the limit too."""
 
 T = TypeVar("T")
 Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
@@ -120,8 +125,8 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     has_margin: bool = False
     """Whether ``passed`` includes a safety margin below the saturation point."""
     overloaded: str | None = None
-    """A cautious estimate of the throughput under overload: a failed rate minus the growth of its
-    backlog, or the rate served. It is set only if it is below a rate that passed, and then caps the
+    """An estimate of the throughput under overload: a failed rate minus the growth of its backlog,
+    or the rate served. It is set only if it is below a rate that passed, and then caps the
     result."""
     overload: RunRow | None = None
     """The run from whose backlog ``overloaded`` is estimated; None if it is a rate served."""
@@ -161,7 +166,8 @@ class CapacitySearch:
     def _load(self, point: Point) -> Scenario:
         """The scenario with the overrides of ``point``, prepared for this search."""
         scenario = self._load_as_written(point)
-        # A search for the longest tolerable outage concerns the market, and so keeps its order.
+        # A search over a fault, such as for the longest tolerable outage, needs the market's steps
+        # in their planned order. Any other search treats the transactions as mere load.
         return scenario if self._path.startswith("faults[") else as_pure_load(scenario)
 
     def so_far(self, search: Search, seed: int) -> Capacity:
@@ -255,7 +261,7 @@ class CapacitySearch:
         return is_rate and is_calm and self._limit.metric in MEDIANS and "<" in self._limit.sign
 
     def _is_hopeless(self, low: str) -> Steps[bool]:
-        """Whether the limit fails even at the lowest rate. If so, that rate has a trial."""
+        """Whether the limit fails even at the lowest rate. If so, the failed trial is recorded."""
         point = (f"{self._path}={low}",)
         load = self._steady(low)
         row = yield partial(measure, load.scenario, point, load)
@@ -269,7 +275,8 @@ class CapacitySearch:
         return True
 
     def _candidate(self, search: Search) -> Steps[str | None]:
-        """Narrows ``search`` to the rate to confirm. Returns it if it includes a margin."""
+        """Narrows ``search`` to the rate to confirm. Returns that rate if it was predicted, and so
+        includes a margin; None if it was found by bisection."""
         candidate = yield from self._narrow_by_overload(search)
         if candidate is not None:
             if (yield from self._passes(candidate)):
@@ -304,8 +311,8 @@ class CapacitySearch:
         return not failure
 
     def _narrow_by_overload(self, search: Search) -> Steps[str | None]:
-        """Records mild overloads in ``search``, and returns a candidate just below the rate that
-        they served. None if latency or a collapse decides.
+        """Overloads the network mildly, and returns a candidate just below the rate that it served.
+        Returns None if the runs allow no prediction. Each run is recorded in ``search``.
 
         Searching upwards would need long runs, because a short one passes even with a CPU that is
         100 % busy. Under overload, the growth of latency gives the rate at once.
@@ -325,9 +332,8 @@ class CapacitySearch:
             search.record(value, has_passed)
             if rate == (high if has_passed else low):
                 return None
-            if (
-                has_passed
-            ):  # The estimate was too low, so go halfway to the high end, geometrically.
+            # After a pass, the estimate was too low. Go halfway to the high end, geometrically.
+            if has_passed:
                 if is_bounded:
                     return None
                 estimate = (rate * high).sqrt()
@@ -364,7 +370,7 @@ class CapacitySearch:
             if best.failure or not best.written_us:
                 return best.value, best.value, best.value
             edge = yield from self._edge(search, best, above)
-            # Only a bisection to 2 % ends right below saturation.
+            # A finished bisection may end just below saturation, and then needs a margin.
             is_close = bool(above.failure) and above.row.is_growing and not self._is_predicted
             if edge == best.value and not is_close:
                 return best.value, best.value, best.value
@@ -376,7 +382,7 @@ class CapacitySearch:
             search.reopen(safer)
 
     def _edge(self, search: Search, best: Trial, above: Trial) -> Steps[str]:
-        """The highest value, up to ``best``, that every overload so far leaves safe.
+        """Returns ``best``, or a lower value if an overload so far shows that ``best`` is unsafe.
 
         Near saturation, a network may run well for minutes and then fall behind. It only catches up
         if the rate is below its throughput with a backlog, which can be lower.
@@ -384,7 +390,7 @@ class CapacitySearch:
         edge = best.value
         for trial in self._sorted(search):
             row = trial.row
-            # A fault explains the growth in a load that ends soon after it.
+            # Skip a load that ended soon after a fault, since the fault explains its backlog.
             if not (trial.failure and row.is_growing and (trial is above or trial.past_faults)):
                 continue
             load = steady_load(self._load(row.point), self._path)
@@ -399,7 +405,7 @@ class CapacitySearch:
             safe_value = search.below(trial.value, excess)
             if search.number(safe_value) < search.number(edge):
                 edge, self._overload = safe_value, row
-        # The nearest overload may have served even less. Only a collapse is too deep to follow.
+        # Also stay below the rate served at the lowest failure, unless that was a collapse.
         yield from self._test_bottleneck(search)
         failed = [trial for trial in self._sorted(search) if trial.failure]
         served = self._served_below(search, edge, failed[:1])
@@ -485,6 +491,6 @@ def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
 
 
 def _needs_us(row: RunRow, load: SteadyLoad) -> int:
-    """A length of ``load`` that may give the verdict that ``row`` lacks; 0 if it has one."""
+    """How long ``load`` should be for a verdict, if the run ``row`` was too short; else 0."""
     wanted_us = (served.needs_us or 0 for served in row.loads if served.workload in load.workloads)
     return max(wanted_us, default=0)

@@ -1,9 +1,10 @@
-"""Adds a market workload, observers, faults of clients and reconfiguration to a scenario.
+"""Adds a market workload, observers, faults of clients and changes of the validator set to a
+randomly generated test scenario.
 
-None of these changes whether the run must be safe and live. Observers (nodes that only follow the
-chain) and clients have no vote, and a client that is lost for good need not be served. The
-validator set changes only if every set that the run can reach has at most f Byzantine members and
-a quorum of honest, running ones.
+A correct protocol must still be safe and live after each addition. Observers (nodes that only
+follow the chain) and clients have no vote, so their faults are harmless. The validator set changes
+only if every set that the run can reach has at most f Byzantine members and a quorum of honest,
+running ones.
 
 Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
@@ -93,7 +94,8 @@ def _market(stream: Stream, scenario: Scenario) -> Scenario:
     """Add six business days of random trading, with the parties and assets of the built-in scenario
     ``explore-money``."""
     n, consensus, base = len(scenario.validators), scenario.consensus, _market_base()
-    # Estimate the messages for resent requests, and those for 100 blocks.
+    # Skip the market if it would be slow. Estimate the messages for resent requests, and those for
+    # 100 blocks of three all-to-all phases.
     resent = MARKET_CLIENTS * n * scenario.duration // (2 * consensus.request_timeout)
     if max(resent, 3 * n * n * 100) > MAX_MESSAGES:
         return scenario
@@ -166,7 +168,7 @@ def _attack(stream: Stream, scenario: Scenario) -> Scenario:
 def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
     """Add up to three changes of the validator set or its keys; they may overlap."""
     n, clients = len(scenario.validators), scenario.clients
-    if clients and isinstance(clients.replies, int):  # a fixed count suits only the first set
+    if clients and isinstance(clients.replies, int):  # a fixed number of replies suits only one n
         return scenario
     # The number of changes that fit into the budget, if each takes a full window of blocks.
     affordable = MAX_MESSAGES // (3 * (n + 1) ** 2 * scenario.consensus.window)

@@ -31,8 +31,8 @@ class History:
         self.final: Final[list[tuple[str, int]]] = []
         """The party and number of each request whose result its client has accepted, in order."""
         self.replayed: Final[list[Reached]] = []
-        """The milestones, such as "committed", that a restarted validator only repeats from
-        disk."""
+        """The protocol events, such as "committed", that a validator emitted again while it
+        replayed its disk after a restart."""
         self.codes: Final[dict[Name, str]] = {}
         """The code of each executed request's receipt."""
         self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}
@@ -87,15 +87,15 @@ class History:
         return tuple(blocks[height] for height in sorted(blocks))
 
     def ancestry(self, node: NodeId, above: Sequence = 0, live_tip: Digest = b"") -> list[Block]:
-        """The blocks after height ``above`` that lead to a validator's state, including those that
-        a snapshot replaced. Following the hashes keeps the branches of a fork apart.
+        """Returns a validator's chain above height ``above``, including blocks that it skipped by
+        installing a snapshot. The blocks are found by parent hash, so a fork can't mix them up.
 
         ``live_tip`` is the hash of the running validator's latest block, if the caller knows it.
         """
         blocks = []
         block = self._blocks.get(self._tips.get(node, b""))
         if node in self._restarted:
-            # A process has its stored chain at once, but the trace shows that only later.
+            # A restarted node has loaded its stored chain before the trace shows that.
             block = self._blocks.get(live_tip, block)
         while block is not None and block.header.height > above:
             blocks.append(block)

@@ -31,11 +31,12 @@ from chainsim.testing.trio_tests.trio_seed import (
 ROUNDING_S: Final = 0.5e-6
 """Deadlines are rounded to microseconds, so that errors of floats can't reorder tasks."""
 BUSY_READINGS: Final = 300_000
-"""Trio reads the clock in each turn. After this many turns without a wait, a task is spinning."""
+"""A task is taken to spin, as in a loop of ``trio.sleep(0)``, once trio has read the clock this
+often without all tasks waiting."""
 DEADLOCK_S: Final = 0.5
 """Real seconds to wait before reporting a deadlock; an unknown thread may still end it."""
 NOTICE_S: Final = 10.0
-"""The real time after which a held clock or a stall is explained. It never changes a result."""
+"""The real seconds after which the user is told why the test seems stuck. It changes no result."""
 _NO_AWAIT: Final = "a party's call was never awaited, so it did nothing: write `await bob.pay(…)`"
 
 
@@ -90,7 +91,8 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
             if self._readings == BUSY_READINGS:
                 # A task is spinning. The cancellation makes ``_drive`` report that.
                 trio.lowlevel.current_trio_token().run_sync_soon(self._driving.cancel)
-        if self._is_due:  # this reading is trio's own, with which it finds the expired deadlines
+        # Trio is looking for expired deadlines. Round up, so that it finds the one just reached.
+        if self._is_due:
             self._is_due = False
             return self._now_s + ROUNDING_S
         return self._now_s
@@ -101,7 +103,8 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
             has_calls = self._network is not None and self._network.driver.has_calls
             needs_time = has_calls or deadline < math.inf
             hold = self._hold(needs_time)
-            # A loop around `wait_all_tasks_blocked` spins, unless real work can end it.
+            # Everybody waits, so no task is spinning. The exception is a task that loops around
+            # `wait_all_tasks_blocked` while no real work could end that loop.
             if hold is not _Hold.IDLE_WAITER or self._has_real_work():
                 self._readings = 0
             if hold is not None:
@@ -143,7 +146,8 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         return bool(waiting > 1 or trio.testing.active_thread_count())
 
     def _wait_during(self, hold: _Hold) -> float:
-        """Explains a long hold once. Returns the real seconds until the next look at it."""
+        """Tells the user, once, if the clock has long been held. Returns the real seconds to wait
+        before checking again."""
         if self._held_at_s != self._now_s:
             self._held_at_s, self._notice_s = self._now_s, _real_s() + NOTICE_S
         if _real_s() >= self._notice_s:

@@ -1,11 +1,14 @@
-"""Advances a cluster for a test's trio tasks, and finds the waits that would never end.
+"""Runs a simulated cluster on behalf of an async test's trio tasks, and fails a test that would
+hang.
 
 Tasks take no virtual time. When all of them wait, the simulation runs up to trio's next deadline or
-a client's next result. docs/reference/harness.md states the rules.
+a client's next result. A *call* is an awaited request, such as ``await bob.pay(…)``, and a *read* a
+query, such as for a balance. docs/reference/harness.md states the rules.
 
-A party's request has *stalled* if it has had no result for ``STALL_US``. The test fails if no task
-will repair a stall (see ``stalls``), after ``IDLE_WAKE_UPS`` wake-ups without a result, in a
-deadlock, or when a task spins, as in a loop of ``trio.sleep(0)``.
+A party's request has *stalled* if it has had no result for ``STALL_US``. That alone is no failure,
+since another task may still *repair* the network, as by restarting a node. The test fails if all
+tasks seem only to retry or poll (see ``stalls``), after ``IDLE_WAKE_UPS`` wake-ups without any
+result, or in a deadlock.
 """
 
 from __future__ import annotations
@@ -31,7 +34,8 @@ T = TypeVar("T")
 STALL_US: Final = 300_000_000
 """A call has stalled after this time without a result for its party or a change of the faults."""
 STALL_READS: Final = 2_000
-"""A stall that no call awaits fails only after this many reads, which show that the test polls."""
+"""If no task awaits a stalled request, the test fails only after this many reads. They show that it
+is polling for the result."""
 READS_PER_SEARCH: Final = 100
 """Number of reads between searches for an open request that the test may be polling. Each search
 goes through the whole log of requests."""
@@ -48,7 +52,7 @@ class _Call(NamedTuple):
 
 
 class TaskDriver:
-    """Keeps the calls that wait for one cluster, and runs the cluster until one can go on."""
+    """Tracks the calls that wait for one cluster, and runs the cluster until a task can go on."""
 
     def __init__(self, cluster: Controls) -> None:
         self._cluster: Final = cluster
@@ -57,7 +61,8 @@ class TaskDriver:
         self._unawaited: Final[dict[object, Coroutine[Any, Any, Any]]] = {}
         self._thread: Final = threading.current_thread()
         self._requests: Final = defaultdict[str, deque[Pending]](deque)
-        """Each party's awaited requests, even cancelled ones, from its oldest open one on."""
+        """Each party's requests in order, from its oldest open one on. A request stays here even if
+        the call that awaited it was cancelled."""
         self._reads = 0
         self._polled: RequestRow | None = None
         """An open request that the test may be polling with reads, instead of awaiting it."""
@@ -154,7 +159,8 @@ class TaskDriver:
         return since_us
 
     def _update_stalls(self) -> None:
-        """A result or a change of the faults ends a stall, and so discards its counts."""
+        """Recomputes ``stalls``. A stall that continues keeps its counts of wake-ups and
+        retries."""
         earlier = self.stalls.copy()
         self.stalls.clear()
         for party, since_us in self._open_since_us().items():
@@ -165,7 +171,8 @@ class TaskDriver:
                 self.stalls[party] = Stall(began_us)
 
     def _count_wake_up(self) -> None:
-        """Counts the tasks that wake now, and fails a stall that none of them will repair."""
+        """Adds the tasks that wake now to each stall's counts, and fails the test if the counts
+        show that no task will end a stall."""
         running, calls = list(timers()), self._waiting.values()
         ended = [timer for timer in running if timer.left_us == 0]
         woken = {timer.task for timer in ended} | {call.task for call in calls if call.pending.done}
@@ -219,7 +226,8 @@ class TaskDriver:
         return bool(answered)
 
     def _stall_us(self, party: str, since_us: int) -> int:
-        """The time from which a call counts as stalled."""
+        """The time from which a call counts as stalled: ``STALL_US`` after it was sent, after its
+        party's last result, or after the last scheduled fault, whichever is latest."""
         times_us = [since_us, self._answered_us.get(party, 0)]
         for fault in self._cluster.stepper.recording.faults:
             times_us.append(fault.until or (fault.at or 0) + (fault.length_us() or 0))

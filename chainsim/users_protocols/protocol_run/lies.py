@@ -1,11 +1,14 @@
-"""The step ``lie``: a false copy of a Byzantine node's own message.
+"""Forges messages (*lies*) for a Byzantine node (the *liar*) in a run of a user's protocol.
 
-A lie lists its changes, and each change takes a value from a message that the liar knows, or
-derives one from the true value. The forger of full runs carries them out. It learns only the
-messages that the lie names, so the lie depends on nothing else, and replays after other steps have
-gone.
+The *kernel* runs the protocol without a ledger, one step at a time, and each lie is such a step. A
+message is handled as a JSON *document*. A *token* is a short string that stands for a batch of
+requests. A lie is made in one of two ways:
 
-A lie may instead spell out its ``content``. It can then be all that ``admission.py`` allows.
+- ``tell`` changes fields of one of the liar's true messages. A new value is copied from another
+  message that the liar knows, or derived from the true one, as in "the next round". The lie depends
+  only on the messages that it names, so it can be replayed after unrelated steps are removed.
+- ``tell_content`` takes the lie's complete JSON, and checks by the rules in ``admission.py`` that
+  an attacker could have made it.
 """
 
 from __future__ import annotations
@@ -47,7 +50,7 @@ Change = tuple[str, Message | str]
 
 
 class Reading(NamedTuple):
-    """A message as JSON, with its mutable fields."""
+    """A message as JSON, with the path and the value of each field that a liar may change."""
 
     data: bytes
     document: Any
@@ -65,8 +68,10 @@ class Lies:
         self._documents: Final[dict[Message, Any]] = {}
         self._own_readings: Final[dict[tuple[str, Message], Reading]] = {}
         self._signatures: Final[dict[str, tuple[set[tuple[str, bytes]], int]]] = {}
-        """For each liar, the signatures in its first known messages, and the number of those."""
+        """For each liar: the signatures that it has seen, and how many of its known messages have
+        been searched for them."""
         self._grammars: Final[dict[str | None, tuple[Grammar, int]]] = {}
+        """By kind of message: the field types seen, and how many sent messages they cover."""
 
     def document(self, message: Message) -> Any:
         """A message as a JSON value, which the caller must not change."""
@@ -85,11 +90,12 @@ class Lies:
 
     def tokens_in(self, value: Any) -> list[str]:
         """The valid tokens that a JSON value mentions."""
-        found = TOKEN.findall(msgspec.json.encode(value).decode())
-        return [token for token in found if token in self._kernel.tokens]
+        mentioned = TOKEN.findall(msgspec.json.encode(value).decode())
+        return [token for token in mentioned if token in self._kernel.tokens]
 
     def tell(self, liar: Process, true: Message, changes: Sequence[Change]) -> Message | None:
-        """Take the step, and return the lie. None if the lie is impossible or changes nothing."""
+        """Send a copy of the message ``true`` with ``changes``, and return it. Returns None if the
+        lie is impossible or changes nothing."""
         kernel = self._kernel
         sources = dict.fromkeys(origin for _, origin in changes if isinstance(origin, Message))
         known = kernel.known.get(liar.id, {})
@@ -98,8 +104,8 @@ class Lies:
         readings = [self.read(message) for message in (true, *sources)]
         reading = readings[0]
         forger = Forger(liar.id, kernel.judge.committee, Stream(0, "lie"), self.layout)
-        for each in readings:
-            forger.learn(each.document)
+        for source_reading in readings:
+            forger.learn(source_reading.document)
 
         values = dict(reading.values)
         for name, origin in changes:
@@ -120,7 +126,7 @@ class Lies:
         forgery = forger.forge(reading.data, reading.paths, values, lambda _document: True)
         if forgery is None or forgery.data == reading.data:
             return None
-        # A value from the same place in the same kind of message has the right type.
+        # A value that is copied from a message of the same kind has the right type for sure.
         is_typed = all(
             isinstance(source, Message) and source.kind == true.kind for _, source in changes
         )
@@ -140,8 +146,8 @@ class Lies:
         return false
 
     def tell_content(self, liar: Process, model: Message, content: str) -> Message | None:
-        """Take the step of a lie whose JSON is given, and return the lie. None if the attacker
-        can't make it; ``admission.py`` has the rules."""
+        """Send a lie with the JSON ``content``, based on the true message ``model``, and return it.
+        Returns None if an attacker couldn't have made it."""
         kernel = self._kernel
         if model not in kernel.known.get(liar.id, {}):
             return None
@@ -154,7 +160,7 @@ class Lies:
             return None
         token = own_token(liar)
         new_tokens = {token} - kernel.tokens if token in content else set()
-        kernel.tokens.update(new_tokens)  # its type must be that of a token
+        kernel.tokens.update(new_tokens)  # for now, so that `_parses` takes it for a token
         false = None
         if self._parses(forged, None, [self.read(model)]):
             false = self.false_message(liar, model, content.encode(), forged)
@@ -174,6 +180,8 @@ class Lies:
         return self._own_readings[liar.id, model]
 
     def _is_within_model(self, liar: Process, model: Message, own: Reading, forged: Any) -> bool:
+        """Whether a forgery changes only the fields that may change, within their declared
+        ranges."""
         author = "" if model.id == liar.id else model.id
         if not keeps_fixed_fields(own.document, forged, own.paths.values(), author):
             return False
@@ -198,8 +206,9 @@ class Lies:
     def false_message(
         self, liar: Process, true: Message, data: bytes, relabel_by: Any = None
     ) -> Message | None:
-        """A message of the liar with this JSON, which nobody has got yet; None if a receiver would
-        drop it. It has the true one's labels, unless the document ``relabel_by`` shows others."""
+        """Build a message of the liar from the JSON ``data``, without sending it. Returns None if
+        it can't be decoded. It gets the index and round of ``true``, unless the document
+        ``relabel_by`` states others."""
         kernel = self._kernel
         try:
             payload = kernel.program.payload(data)
@@ -237,7 +246,7 @@ class Lies:
             return True
         for reading in readings:
             nearby.learn(reading.data)
-        # The lie's own messages usually show all its types, and are far fewer.
+        # Try the few messages that the lie is based on first; they usually show all its types.
         return nearby.admits(forged) or self._grammar(kind).admits(forged)
 
     def _grammar(self, kind: str | None) -> Grammar:
@@ -270,7 +279,8 @@ def own_token(liar: Process) -> str:
 
 
 def _label(label: int, true: Any, forged: Any, names: tuple[str, ...]) -> int:
-    """The round or index of a forgery, if the true message has its own from one of ``names``."""
+    """Returns a forgery's round or index. If the true message has its ``label`` in one of the
+    fields ``names``, that field of the forgery is read. Otherwise the label stays."""
     number = number_in(forged, names)
     return number if number is not None and number_in(true, names) == label else label
 
@@ -288,13 +298,14 @@ def _altered(own: Reading, forged: Any) -> list[journal.Altered]:
 
 
 def _rival(token: str, liar: str) -> str:
-    """The token of the liar's own batch of the same requests."""
+    """Returns a made-up token that conflicts with ``token``: the liar's batch of the same
+    requests."""
     return sha256(f"{token} by {liar}".encode()).hexdigest()[:16]
 
 
 def _rebuilt(forger: Forger, true: Reading, values: dict[str, Any], name: str, build: str) -> Any:
-    """The field ``name`` with false certificates. The liar's own votes in them follow the changes
-    so far: they name the false value wherever they named the true one."""
+    """Returns the field ``name`` with its certificates rebuilt in the way that ``build`` names. The
+    liar's own votes in them are changed to agree with the false ``values``."""
     replaced: dict[Any, Any] = {}
     numbers: dict[tuple[Key, int], Any] = {}
     for field, old in true.values.items():

@@ -1,9 +1,9 @@
-"""Turns the steps that a kernel has taken into a scenario's ``[schedule]`` table, and takes them
-again.
+"""Saves a run of a user's consensus protocol as a scenario's ``[schedule]``, and replays it.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *lie* is a forged message, and a *twin* is a second copy of a Byzantine
-validator.
+The *kernel* runs the protocol alone, without a ledger or clients, one *step* (such as a delivery)
+at a time. ``scenario_of`` writes down the steps that it took, ``Replay`` takes them again, and
+``Recovery`` then checks that the protocol still decides on a healthy network. A *lie* is a forged
+message, and a *twin* is a second copy of a Byzantine validator.
 """
 
 from __future__ import annotations
@@ -26,14 +26,15 @@ from scenarios.tables import schedule_spec as spec
 from scenarios.tables.expect_spec import Expect
 
 HEALTHY_EVENTS: Final = 20_000
-"""The events after its steps in which a run must decide; otherwise it ends undecided."""
+"""After the replayed steps, the protocol must decide within this many events."""
 
 
 class Names:
     """Translates between the messages of a run and their names in steps.
 
-    A name counts only the messages with the same sender, kind, labels and receiver. So it stays
-    valid when steps that concern other messages are removed, or the protocol is repaired.
+    A name says, for example, "the second PREPARE of v1 for index 3, round 0". Its number counts
+    only such messages to the same receiver. So the name stays valid when unrelated steps are
+    removed, or when the user fixes the protocol.
     """
 
     def __init__(self, kernel: Kernel) -> None:
@@ -43,7 +44,7 @@ class Names:
 
     def message(self, name: spec.MessageName, receiver: Process) -> Message | None:
         """The message with a name, if it was sent to the receiver or by it."""
-        alike = self._among((name.from_, name.type, name.index, name.round, name.lie), receiver)
+        alike = self._matching((name.from_, name.type, name.index, name.round, name.lie), receiver)
         return alike[min(name.number, len(alike)) - 1] if alike else None
 
     def name(self, message: Message, receiver: Process) -> spec.MessageName:
@@ -52,11 +53,12 @@ class Names:
             type=message.kind,
             index=message.index,
             round=message.round,
-            number=1 + self._among(_key(message), receiver).index(message),
+            number=1 + self._matching(_key(message), receiver).index(message),
             lie=message.is_lie,
         )
 
-    def _among(self, key: tuple[str, str, int, int, bool], receiver: Process) -> list[Message]:
+    def _matching(self, key: tuple[str, str, int, int, bool], receiver: Process) -> list[Message]:
+        """Returns the messages so far that have this key, and that ``receiver`` got or sent."""
         for message in self._sent[self._indexed :]:
             self._alike[_key(message)].append(message)
         self._indexed = len(self._sent)
@@ -120,15 +122,15 @@ class Replay:
         self._names: Final = Names(kernel)
         self._lies: Final = Lies(kernel)
         self.skipped: Final[list[int]] = []
-        """The places of the impossible steps."""
+        """The positions of the steps that could not be taken, as when a message was never sent."""
         self._timers_set: set[str] = set()
         self._unknown_fields: Final[list[str]] = []
 
     def take_all(self, steps: tuple[spec.Step, ...]) -> None:
         """Take the steps until a check fails."""
         kernel = self._kernel
-        # Each node has a clock of its own, so that steps at different nodes commute. No message
-        # arrives before it was sent, so some real order of the steps has these times.
+        # Each node has a clock of its own, so that reordering the steps of different nodes changes
+        # nothing. The times stay realistic, because no message arrives before it was sent.
         clocks = dict.fromkeys(kernel.processes, 0)
         for place, step in enumerate(steps):
             if kernel.judge.has_failed or kernel.is_spent:
@@ -145,8 +147,9 @@ class Replay:
             kernel.now_us = max(clocks.values())
 
     def unknown_names(self, steps: tuple[spec.Step, ...]) -> tuple[UnknownName, ...]:
-        """The names in skipped steps that the protocol has not used at all. A repair may explain
-        them, but after a renaming or a typing error the steps test nothing."""
+        """Returns the message types, timers and fields that the steps name, but that the protocol
+        never used. After a renaming or a typing error, the replay would pass without testing
+        anything, so the user is told of them."""
         kinds = {message.kind for message in self._kernel.sent}
         unknown = [UnknownName("field", name) for name in self._unknown_fields]
         for step in (steps[place] for place in self.skipped):
@@ -196,8 +199,8 @@ class Replay:
 
 
 class Recovery(Network):
-    """The healthy network after the steps. It runs until every honest node has decided an index
-    that none had decided before, and so has compared all earlier decisions too."""
+    """A healthy network that takes over after the replayed steps. It runs until all honest nodes
+    have decided a new index, by which time any conflict in earlier decisions has come to light."""
 
     def __init__(self, kernel: Kernel) -> None:
         super().__init__(kernel, Stream(kernel.scenario.seed, "recovery"))

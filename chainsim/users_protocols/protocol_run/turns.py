@@ -22,7 +22,7 @@ class Turn(NamedTuple):
 
     at_us: int
     step: int
-    """The place of the kernel's step that the event belongs to; -1 for the first boots."""
+    """The index of the kernel's step that the event belongs to; -1 for the initial boots."""
     process: Process
     event: journal.Event
     actions: list[Message | wire.Effect]
@@ -38,15 +38,16 @@ class TimedJournal(list[journal.Entry]):
 
     def append(self, entry: journal.Entry) -> None:
         super().append(entry)
-        # The step of a violation may still have events, but their actions are no longer noted.
+        # After a violation, the kernel still logs events but not their actions. Give those events
+        # no stamp, so that `turns` leaves them out.
         if not self._kernel.judge.has_failed:
             self._stamps.append((self._kernel.now_us, len(self._kernel.taken) - 1))
 
     def turns(self) -> list[Turn]:
         """The turns up to the first violation, in the order of their times.
 
-        Steps at different nodes need not be listed in that order, because each node has its own
-        clock. Sorting keeps the order of each node's turns, and of each send and its arrivals.
+        The journal itself may not be in that order, because each node has its own clock. Sorting
+        keeps each node's turns in order, and each message's sending before its arrivals.
         """
         turns = []
         answering: dict[Process, Turn] = {}
@@ -65,8 +66,9 @@ def turns_of(kernel: Kernel) -> list[Turn]:
     assert isinstance(kernel.journal, TimedJournal)
     turns = kernel.journal.turns()
     if not kernel.is_piped:
-        # A Node has no handler for a sync, which only releases the actions of earlier handlers.
-        # If the disk isn't slow, they are those of the handler just before, in the same step.
+        # A protocol written as a Python `Node` has no handler for a finished disk sync. The sync
+        # only releases actions that an earlier handler had asked for. If that handler ran in the
+        # same step, as with a fast disk, show the actions as its own.
         for handler, turn in pairwise(turns):
             if isinstance(turn.event, journal.Synced) and turn.step == handler.step:
                 handler.actions.extend(turn.actions)

@@ -1,8 +1,11 @@
 """Tells users when a transaction was refused only because the chain runs old ledger rules.
 
-A refusal's text (its *detail*) is hashed into the receipt and can never change, so it can't name
-the later version of the rules that would accept the transaction. Outputs add this advice where they
-show a refusal.
+The ledger's rules have numbered versions, and later ones allow more. A refusal's text (its
+*detail*) is hashed into the receipt and can never change, so it can't name the later version that
+would accept the transaction. Outputs therefore call ``advice`` where they show a refusal.
+
+``RuleSet.x.since`` is the version that introduced the feature ``x``. The role "dealer" is a bank,
+and "vasp" an exchange.
 """
 
 from __future__ import annotations
@@ -20,13 +23,16 @@ from nodes.ledger.values.role_refusals import WrongSender
 
 
 def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tuple[int, Refusal]]:
-    """Yield each rules version that a transaction needs, with the detail that earlier versions
-    refuse it with. Only the parties, accounts and series of genesis are known here."""
+    """Yield (version, refusal) for each feature that the transaction ``sent`` uses: the version
+    that introduced the feature, and the detail with which earlier versions refuse it.
+
+    Only the parties, accounts and series of genesis are known here."""
     body, role = sent.body, genesis.roles.get(sender, "")
     banks_since = RuleSet.banks_subscribe.since
     if isinstance(body, tx.RulesUpgrade):
         return
     yield sent.rules_needed(), Detail(details.UNKNOWN_FORM)
+    # The table of permissions says since which version this role may send this type.
     if row := row_for(sent.type, role):
         yield row.since, WrongSender(role, sent.type)
     if isinstance(body, tx.DvpPropose):
@@ -50,14 +56,15 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
 
 
 def advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
-    """The upgrade that a transaction needs, if old rules refused it with ``detail``; else empty."""
+    """Returns a sentence that names the upgrade which the transaction needs, if ``detail`` shows
+    that old rules caused its refusal. Otherwise returns ""."""
     needs = refusals(genesis, sender, sent)
     version_by_refusal = {
         refusal: since for since, refusal in needs if since > genesis.rules_version
     }
     if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == "vasp":
-        # An exchange gets this refusal for ordering into its own account. That account may have
-        # been opened after genesis, so it is not looked up.
+        # Old rules don't let an exchange subscribe for its own account. `refusals` can't detect
+        # this case, because the account may have been opened after genesis.
         own_account_refusal = Detail(details.NO_CLIENT, Fields(name=sent.body.securities_account))
         if not genesis.rules.exchanges_subscribe:
             version_by_refusal.setdefault(own_account_refusal, RuleSet.exchanges_subscribe.since)

@@ -28,8 +28,8 @@ MAX_PASSES: Final = 8
 """The maximum number of settlement passes per block; the rest waits for the next block."""
 
 Actions: TypeAlias = Iterator[tuple[str, TxContext]]
-"""The ledger's own actions: (receipt type, changes). The caller commits each before it takes the
-next."""
+"""The steps that the ledger takes by itself, each as (receipt type, changes). The caller must
+commit each step before it asks for the next."""
 
 
 def run(block: BlockScope) -> Actions:
@@ -48,10 +48,12 @@ def run(block: BlockScope) -> Actions:
         yield type_name, ctx
         agenda.update(ctx.keys, block.get)
     agenda.unseen.clear()
-    agenda.unseen.update(block.changes)  # in case the state doesn't adopt this block
+    # This block may be discarded. Its keys must then be read again, to correct the agenda.
+    agenda.unseen.update(block.changes)
 
 
 def _cycle(block: BlockScope, agenda: Agenda) -> Actions:
+    # Deadlines may stand still while the ledger is paused, so leave that time out.
     clock_us = block.time_us - TxContext(block, None).stopped_us
     for payment in agenda.payments.overdue(clock_us):
         ctx = TxContext(block, None)
@@ -62,7 +64,7 @@ def _cycle(block: BlockScope, agenda: Agenda) -> Actions:
     for number in range(1, MAX_PASSES + 1):
         if agenda.payments.woken:
             yield from _net(block, agenda)
-            agenda.payments.woken.clear()  # a netting leaves nothing that could settle
+            agenda.payments.woken.clear()  # the netting has settled every payment that it could
         waiting = len(agenda)
         yield from _retry(block, agenda, number)
         if len(agenda) == waiting:

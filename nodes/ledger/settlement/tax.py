@@ -23,6 +23,7 @@ __all__ = ["TaxRateSet"]
 class TaxRateSet(Body, frozen=True, kw_only=True, tag="TAX_RATE_SET"):
     """Sets one holder's rate of withholding tax on a series, in percent; 0 exempts it."""
 
+    # Metadata for the planner and the reports; ``Body`` explains each attribute.
     DEAL = None
     LINE = "set the withholding tax of {party} on {series} to {rate_e4} %"
     SINCE = RuleSet.holder_rates.since

@@ -22,7 +22,8 @@ _WHOLE_NUMBER: Final = re.compile(r"\d+|\d{1,3}(,\d{3})+")
 
 
 def read_limit(text: str) -> dict[str, Any]:
-    """The table of ``expect.metric`` that a limit stands for. Raises ``ValueError``."""
+    """Parses a limit into an entry of ``expect.metric``, with the keys ``name``, ``op`` and
+    ``value``. Raises ``ValueError``."""
     match = _LIMIT.fullmatch(text.strip())
     if match is None:
         problem = f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}"
@@ -36,8 +37,8 @@ def _resolved(limit: dict[str, Any]) -> dict[str, Any]:
     """A limit with the name of its figure in place of a label. Raises ``ValueError``."""
     name, value = figure_named(limit["name"]), limit.get("value")
     if METRICS[name].unit == "share" and name != limit["name"] and isinstance(value, int):
-        # A whole number counts millionths, so "uptime >= 99" would nearly always hold. As text
-        # without a percent sign, validation refuses it.
+        # A whole number would mean parts per million, so "uptime >= 99" would nearly always hold.
+        # Turn it into a string, which validation then refuses for its missing percent sign.
         limit = limit | {"value": str(value)}
     return limit | {"name": name}
 

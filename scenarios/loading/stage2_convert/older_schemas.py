@@ -1,11 +1,13 @@
-"""Guesses the defaults of scenario files with ``schema = 1`` to 5. These guesses must never change.
+"""Supplies the defaults for scenario files in the old formats, ``schema = 1`` to 5.
 
-In such files, a business day is *short* by default: it lasts 20 virtual seconds, and the first one
-begins 500 ms into the run. But if only *verbs* (steps such as ``issue``) ask for business days, the
-loader first tries *real* days of 24 hours. It loads the file again with short days if the run lasts
-less than a day and seems to need a later one.
+Those formats guess the length of a business day from the rest of the file. The guess must never
+change, or old files would give other results. From schema 6 on, nothing is guessed.
 
-From schema 6 on, no default depends on an unrelated part of the file.
+- By default, a day is *short*: it lasts 20 virtual seconds, and the first begins after 500 ms.
+- If the file needs business days only for its *verbs* (actions such as ``issue``), the loader first
+  tries *real* days of 24 hours.
+- If the run then lasts less than a day, but seems to need a later day, the loader starts again with
+  short days.
 """
 
 from __future__ import annotations
@@ -48,7 +50,8 @@ class DayGuess:
             self._is_trial = True
 
     def keep_if_long(self, scenario: Scenario) -> None:
-        """Settle on real days if the run lasts a day or more."""
+        """Keep real days for good if the run lasts a day or more. ``whole`` tells whether a field
+        was read without errors."""
         if self._is_trial and whole(scenario.duration) and whole(scenario.calendar):
             self._is_trial = scenario.duration < scenario.calendar.day
 
@@ -68,16 +71,16 @@ def load_guessing_days(attempt: Callable[[DayGuess], Scenario]) -> Scenario:
 
 
 def holders_without_account(market: GenesisSpec) -> set[str]:
-    """The parties that get an account by default. Where a genesis has any accounts, a party is
-    taken to lack one on purpose."""
+    """Returns the parties that get an account by default. If the file lists any accounts or crowds
+    of investors, none does: a party without an account is then taken to lack one on purpose."""
     if market.accounts or market.crowds:
         return set()
     return genesis_merge.holders_without_account(market)
 
 
 def short_days_warnings(clock_paths: Iterable[str]) -> Iterator[str]:
-    """At most one warning for a file that gets short days by default, although the fields at
-    ``clock_paths`` give times of day."""
+    """Yields a warning if a file gives times of day, in the fields at ``clock_paths``, but gets
+    short days by default. Only the first such field is named."""
     for path in islice(clock_paths, 1):
         yield (
             f"{path} has a time of day, but a day lasts only {SHORT_DAY} here, so a short outage "

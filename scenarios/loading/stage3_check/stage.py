@@ -37,7 +37,7 @@ class Checked(msgspec.Struct, frozen=True):
     conflicts: frozenset[ScenarioError]
     """The errors that span several fields."""
     needs_day: str
-    """The path of a workload or step that needs a business day although none is opened, if any."""
+    """The path of a workload or step that needs a business day, if the scenario opens none."""
 
 
 class Valid(msgspec.Struct, frozen=True):
@@ -63,8 +63,8 @@ def check(converted: Converted) -> Checked:
     if not errors:
         scenario, errors = with_implied(scenario)
     needs_day = ""
-    # Finding a step that needs a business day means planning all steps. So it is skipped unless
-    # the loader may add the days itself, or has a caller to warn.
+    # Finding a step that needs a business day means planning all steps, which is slow. Do it only
+    # if the answer is used: to add the days automatically, or to warn the caller.
     is_wanted = Meanings.of(read.document).implied_days or read.request.report is not None
     if is_wanted and not read.request.is_stored:
         needs_day = needed_days.unmet_need(read.document, scenario, is_valid=not errors)
@@ -87,7 +87,8 @@ def accept(checked: Checked) -> Valid:
 
 
 def _amount_doubts(checked: Checked) -> dict[str, str]:
-    """Path -> why an amount there misleads, in the file or in a data file's cell."""
+    """Returns path -> explanation for each amount that may not mean what the user thinks, whether
+    in the scenario file or in a data file."""
     expanded = checked.converted.expanded
     if expanded.read.request.is_stored:
         return {}
@@ -109,7 +110,7 @@ def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[Scenari
 def _located(
     errors: list[ScenarioError], expanded: Expanded, conflicts: frozenset[ScenarioError]
 ) -> Iterator[ScenarioError]:
-    """Give the errors their paths and lines, or their options, and add the likely causes."""
+    """Point each error at the line or option that the user wrote, and add likely causes."""
     read, by_hand = expanded.read, expanded.read.by_hand
     # Each step undoes one rewriting of the loader. `by_hand` is what the command's options added.
     errors = [expanded.placement.located(error) for error in errors]
@@ -125,9 +126,11 @@ def _located(
 def _likely_causes(
     errors: list[ScenarioError], summaries: list[FileSummary]
 ) -> Iterator[ScenarioError]:
-    """Yield an error for each wrong guess about a data file that may explain ``errors``: its
-    encoding, if they quote non-ASCII letters, and its date format, if they concern that file. The
-    errors' own advice, such as adding a party, would otherwise hide that cause."""
+    """Yield an extra error for each doubtful guess about a data file that may explain ``errors``.
+
+    For example, a wrongly guessed encoding garbles a name, and "unknown party" alone would mislead.
+    So the encoding is mentioned if an error quotes non-ASCII letters, and the date format if an
+    error concerns that file."""
     has_letters = any(
         char.isalpha() and not char.isascii() for error in errors for char in error.message
     )
@@ -148,7 +151,8 @@ def _with_lines(
     """Deduplicate errors, add their line numbers and sort them in file order.
 
     ``changed`` has the paths that options have overridden, which have no line. ``conflicts`` are
-    the errors across fields, which a file can cause in a valid base file that it extends.
+    the errors that span several fields. If one points into a base file that the user's file
+    extends, the base may be fine in itself, so the message says how to override the field.
     """
     located = []
     for error in dict.fromkeys(errors):

@@ -1,8 +1,9 @@
 """Adds idempotency keys and advance approvals to planned transactions, and tries to reuse them.
 
-This is the last stage in planning the ``market`` workload, a fuzzer for the ledger. Both fields
-belong to a transaction's *envelope*, the part around its body. The key is called ``reference``. An
-approval is a co-signature that is given in advance, and is valid only once.
+This is the last stage in planning the ``market`` workload, a fuzzer for the ledger. Its plan is a
+list of *rounds*, each with the transactions (*drafts*) that are sent at about the same time. Both
+fields belong to a transaction's *envelope*, the part around its body. The key is called
+``reference``. An approval is a co-signature that is given in advance, and is valid only once.
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ def add_envelopes(plan: Plan) -> None:
     """
     planned = [list(drafts) for drafts in plan.rounds]
     for round_, drafts in enumerate(planned):
-        # Rebuild the round. Repeats that earlier rounds added to it are put back unchanged.
+        # Rebuild the round. The helpers below add reuse attempts to later rounds; those that have
+        # landed in this one (`repeats`) are put back unchanged.
         repeats, plan.rounds[round_] = plan.rounds[round_][len(drafts) :], []
         for draft in drafts:
             extended = _with_reference(plan, round_, _with_approvals(plan, round_, draft))
@@ -38,13 +40,13 @@ def _with_approvals(plan: Plan, round_: int, draft: Draft) -> Draft:
     count = plan.stream.between(1, len(draft.cosigners))
     terms = Approving(by=draft.cosigners[:count], nonce=plan.stream.bits(60))
     remaining = draft.cosigners[count:]
-    if _misses(plan, draft):  # just expired, or valid only for a punctual block
+    if _adds_misuse(plan, draft):  # approvals that have just expired, or are about to
         late = replace(terms, deadline=max(0, plan.time_us(round_) - plan.pick(0, 1)))
         plan.add(round_, replace(draft, cosigners=remaining, approving=late))
     draft = replace(
         draft, cosigners=plan.pick(remaining, remaining, draft.cosigners), approving=terms
     )
-    if _misses(plan, draft):  # a second use of the same approvals
+    if _adds_misuse(plan, draft):  # a second use of the same approvals
         plan.add(round_ + plan.pick(1, 1, 4), draft)
     return draft
 
@@ -54,9 +56,9 @@ def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
     if not plan.one_in(12):
         return draft
     draft = replace(draft, reference=plan.name("reference"))
-    # Two draws make this mistake more likely. The key returns on the same transaction, on one with
-    # another expiry, on an unrelated one, or on one of the central bank (`sbp`).
-    if _misses(plan, draft) or _misses(plan, draft):
+    # Reuse the key, with two chances so that this happens more often. It is reused for the same
+    # transaction, one with another expiry, an unrelated one, or one of the central bank (`sbp`).
+    if _adds_misuse(plan, draft) or _adds_misuse(plan, draft):
         other = tx.DvpCancel(id=draft.reference)
         plan.add(
             round_ + plan.pick(1, 1, 4),
@@ -70,6 +72,6 @@ def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
     return draft
 
 
-def _misses(plan: Plan, draft: Draft) -> bool:
-    """Decide at random whether to send a transaction twice; never for a key rotation."""
+def _adds_misuse(plan: Plan, draft: Draft) -> bool:
+    """Decide at random whether to add a faulty copy of a transaction; never for a key rotation."""
     return plan.stream.chance(plan.near_misses) and not isinstance(draft.body, tx.KeyRotate)

@@ -1,13 +1,15 @@
-"""The search strategy ``locks``: in several views in a row, only a few validators complete one
-phase.
+"""The search strategy ``locks``: tries to make validators lock conflicting values in successive
+views, which exposes bugs in a protocol's view change.
 
 A validator *locks* a value when it promises to support it in later views, as PBFT's replicas do
-once prepared. Locks matter only if validators leave a view with different knowledge. ``Splitter``
-works with any protocol: it takes the kinds of message before the first decision as the *phases*.
-Then it *cuts* views: one phase reaches only a few *favourites*, who may thus lock or decide alone.
-Usually they are then not heard, so that the next view can lock another value at other favourites.
+once prepared. ``Splitter`` watches a run and adds faults as messages are sent:
 
-In the end, other validators may stop for good, so that every quorum needs the conflicting locks.
+1. It takes the types of message before the first decision as the protocol's *phases*.
+2. It *cuts* a view: one phase reaches only a few *favourites*, who may thus lock or decide alone.
+3. It usually drops the favourites' own messages for a while, so that they go *unheard*. The next
+   view can then lock another value at other favourites.
+4. After a *series* of such cuts, it may crash other validators for good. Every quorum must then
+   include the holders of the conflicting locks.
 """
 
 from __future__ import annotations
@@ -32,13 +34,12 @@ from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 
 SERIES: Final = (1, 2, 2, 2, 2, 3, 4)
-"""The possible numbers of views in a *series*, which are cut before the validators may decide
-again."""
+"""The number of cuts in a series is drawn from these."""
 LENGTHS: Final = (3, 4, 6)
 """The possible lengths of a cut, in time-outs."""
 ATTACKED_RUNS: Final = (14, 18, 22)
-"""The possible lengths, in time-outs, of the period in which cuts begin if a validator is
-Byzantine. They are longer than usual, because that validator needs a turn as the leader."""
+"""If a validator is Byzantine, the attack's length in time-outs is drawn from these. They are
+longer than usual, so that this validator gets a turn as the leader."""
 ATTACKED_SERIES: Final = (1, 1, 1, 2, 2)
 """Replaces ``SERIES`` with a Byzantine validator, so that time-outs stay short and many leaders get
 a turn."""
@@ -55,15 +56,16 @@ def run_to_split(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Build a seed's short scenario, to which ``Splitter`` adds faults. Raises ``CantDraw``."""
     if "mangle" not in locks_kinds(base, model):
         raise CantDraw("it needs the fault mangle, and links that are not ordered")
-    # False certificates need view changes, so these runs have attackers more often than aimed ones.
+    # Raise the odds of a Byzantine validator by half: it can forge certificates only in view
+    # changes, and these runs have many.
     model = replace(model, byzantine=model.byzantine * 3 // 2)
     longer = short_run(base, model, seed, "locks", ATTACKED_RUNS)
     return longer if hostile_in(longer) else short_run(base, model, seed, "locks")
 
 
 class Splitter(Aimer):
-    """Cuts views while a run executes. Of its base class's faults it uses only the brief
-    crashes."""
+    """Cuts views while a run executes. From ``Aimer`` it also takes brief crashes (``_blinks``).
+    ``_cast`` describes the validators, of which ``hostile`` are the Byzantine ones."""
 
     def __init__(self, scenario: Scenario, model: FaultModel) -> None:
         super().__init__(scenario, model)
@@ -79,29 +81,33 @@ class Splitter(Aimer):
         self._until_us = 0
         """The end of the latest cut."""
         self._taken_until_us: Final[dict[tuple[object, ...], int]] = {}
+        """Key of a fault -> when it ends. This keeps ``_take`` from adding the same fault twice."""
         # The odds of this run, in percent.
         pick = self._stream.pick
         self._skip: Final = pick((0, 0, 0, 40))  # a view is spared its cut
         self._late: Final = pick((0, 0, 50))  # withheld messages are delayed rather than lost
         self._is_narrow: Final = self._chance(25)
-        """Whether the others lack only the favourites' votes, because just a quorum gets the
-        proposal. Some protocols leave a view only after a quorum of votes for anything."""
+        """Whether to use *narrow* cuts, which suit protocols that leave a view only after a quorum
+        of votes. Just a quorum gets the proposal, and the others miss only the favourites'
+        votes."""
         self._restarts: Final = self._chance(20 if self._cast.hostile else 50)
-        self._stop: Final = 80 * ("crash" in self._kinds and not self._cast.hostile)
+        # The odds of crashing validators for good after a series.
+        self._stop: Final = 80 if "crash" in self._kinds and not self._cast.hostile else 0
 
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
-        """Begin a new series of cuts if the last one is over, unless an unheard validator
-        decided."""
+        """At a new decision, plan the next series of cuts if the last one is over. A decision by an
+        unheard validator is ignored, since the others don't know of it."""
         if sequence > self._decided and node not in self._unheard and self._phases:
             self._decided = sequence
             if not self._cuts_left:
                 series = ATTACKED_SERIES if self._cast.hostile else SERIES
                 self._cuts_left, self._favoured = self._stream.pick(series), []
-                # The first phase only proposes and the last one decides; the others lock.
+                # Prefer the middle phases, which lock. The first proposes, and the last decides.
                 self._phase = self._stream.pick(self._phases + 2 * self._phases[1:-1])
         return []
 
     def faults_for(self, sending: Sending) -> list[Fault]:
+        """Returns the faults to add because a node is sending this message."""
         now_us, node, type_, view = sending[:4]
         self._sends[node, type_, view] += 1
         # A fault that begins now must not match a message that has already left.
@@ -118,7 +124,7 @@ class Splitter(Aimer):
         if is_first and is_new and self._cuts_left:
             faults += self._at_new_message(sending)
         if is_first and self._unheard and now_us < self._until_us:
-            faults += self._silenced(sending)
+            faults += self._silence(sending)
         if self._restarts and self._favoured and not is_repeated and self._faults_left > 0:
             faults += self._blinks(sending, 1)
         self._faults_left -= len(faults)
@@ -128,7 +134,7 @@ class Splitter(Aimer):
         """React to a phase's first message: cut its view, or narrow the audience of a proposal."""
         hostile = self._cast.hostile
         if sending.node in hostile and sending.type == self._phases[0]:
-            return []  # a false proposal tests nothing unless it arrives
+            return []  # let a Byzantine leader's proposal arrive, or its lie would test nothing
         length_us = self._stream.pick(LENGTHS) * self._cast.timeout_us
         until_us = sending.now_us + (length_us // 2 if hostile else length_us)
         if sending.type == self._phase:
@@ -137,7 +143,7 @@ class Splitter(Aimer):
         if self._is_narrow and sending.type == self._phases[0]:
             self._unheard = ()
             others = [id_ for id_ in self._by_favour() if id_ != sending.node]
-            return self._withheld(sending, until_us, (), tuple(others[::-1][: self._spare]))
+            return self._withhold(sending, until_us, (), tuple(others[::-1][: self._spare]))
         return []
 
     def _cut(self, sending: Sending, until_us: int) -> list[Fault]:
@@ -148,7 +154,7 @@ class Splitter(Aimer):
             order.sort(key=lambda id_: id_ != sending.node)
         count = 1 if self._chance(75) else self._stream.between(0, len(order) - 1)
         favourites, others = tuple(order[:count]), tuple(order[count:])
-        faults = self._withheld(sending, until_us, favourites if self._is_narrow else (), others)
+        faults = self._withhold(sending, until_us, favourites if self._is_narrow else (), others)
         self._favoured += favourites
         self._cuts_left -= 1
         self._until_us = until_us
@@ -160,18 +166,18 @@ class Splitter(Aimer):
         if self._chance(20):
             self._phase = self._stream.pick(self._phases)
         if not self._cuts_left and self._chance(self._stop):
-            faults += self._stopped(sending.now_us + self._cast.timeout_us // 2)
+            faults += self._crash_spare(sending.now_us + self._cast.timeout_us // 2)
         return faults
 
     def _by_favour(self) -> list[str]:
-        """The validators in random order, but Byzantine ones and then earlier favourites last."""
+        """Returns the validators in the order in which they may become favourites: random, but with
+        Byzantine ones and then earlier favourites last."""
         ids = self._stream.sample(self._cast.ids, len(self._cast.ids))
         return sorted(ids, key=lambda id_: (id_ in self._favoured, id_ in self._cast.hostile))
 
-    def _silenced(self, sending: Sending) -> list[Fault]:
-        """Withhold the unheard validators' messages of this type and view. A message of the normal
-        phases is withheld only if its sender is an unheard favourite, which is ahead of the
-        others."""
+    def _silence(self, sending: Sending) -> list[Fault]:
+        """Drop or delay the unheard validators' messages of this type and view. Proposals and votes
+        are dropped only if an unheard favourite sends them, since they could reveal its lock."""
         unheard = self._unheard
         is_ahead = sending.node in unheard and sending.node in self._favoured
         if sending.type in self._phases and not is_ahead:
@@ -179,10 +185,10 @@ class Splitter(Aimer):
         if not self._take((unheard, sending.type, sending.view), sending.now_us, self._until_us):
             return []
         others = tuple(id_ for id_ in self._cast.ids if id_ not in unheard)
-        return self._withheld(sending, self._until_us, unheard, others)
+        return self._withhold(sending, self._until_us, unheard, others)
 
-    def _stopped(self, at_us: int) -> list[Fault]:
-        """Stop all validators for good that a quorum can spare, and add no faults after that."""
+    def _crash_spare(self, at_us: int) -> list[Fault]:
+        """Crash as many validators for good as a quorum can spare, and add no faults after that."""
         nodes = tuple(self._by_favour()[: self._spare])
         self._faults_left, self._unheard = 0, ()
         return [Crash(nodes=nodes, at=at_us)] if nodes else []
@@ -193,7 +199,7 @@ class Splitter(Aimer):
             self._taken_until_us[key] = until_us
         return is_free
 
-    def _withheld(
+    def _withhold(
         self, sending: Sending, until_us: int, senders: tuple[str, ...], to: tuple[str, ...]
     ) -> list[Fault]:
         """Lose or delay the messages of this kind and view; without ``senders``, everybody's."""

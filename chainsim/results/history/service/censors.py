@@ -1,9 +1,12 @@
-"""Tells which open requests Byzantine validators are keeping out of the ledger now.
+"""Tells censorship from outages, so that a censored request doesn't lower a run's uptime.
 
-A censor that leads keeps a request out until the validators begin to replace it. More than f
-censors, or all that may lead, can do so for good. They serve all others meanwhile, so that request
-is *singled out*, and its wait must not count as an outage of the service. The same holds if its
-*entry node*, through which its client sends, is in trouble.
+A *censor* is a Byzantine validator that ignores certain requests. If it leads, it keeps them out of
+the ledger until the validators replace it. More than f censors, or all validators that may lead,
+can keep them out for good. Meanwhile the network serves everybody else, so such a request is
+*singled out*, and its wait is no outage. The same holds if only the request's *entry node*, through
+which its client sends, has failed.
+
+Faults are identified by their index in the scenario.
 """
 
 from __future__ import annotations
@@ -48,13 +51,15 @@ class Censors:
         self._voting: Final = availability.voting
         self._fault: Final = fault
         self._victims: Final[dict[int, NodeId]] = {}
-        """The client that each fault without a filter has picked."""
+        """For a fault that names no victim: its victim, the first client that sent a request."""
         self._spent: Final[set[int]] = set()
-        """The faults that delayed a payment only to spend it twice, and have since let one
-        through."""
+        """The faults that have stopped censoring. A double-spending attack holds back its victim's
+        payment only until a block has a payment of that victim."""
         self._has_steered = False
-        """Whether a coalition could choose the leader at any time since the last block."""
+        """Whether more than f colluding validators could force view changes at some time since the
+        last block."""
         self._stops_all: Final = cache(self._aims_at_all_business)
+        """Tells whether a fault censors all business. That is an outage, and singles nobody out."""
 
     def on_request(self, client: NodeId) -> None:
         for index, fault in self._active():
@@ -77,7 +82,7 @@ class Censors:
                 self._has_steered = True
 
     def of(self, client: NodeId, number: int) -> dict[NodeId, int]:
-        """The running nodes that ignore an open request, each with the index of its fault."""
+        """Returns the censors of an open request, as running node -> index of its fault."""
         row, voting = self._log.sent(client, number), self._voting
         if row is None or row.step is None or row.batch or not self._context.plan:
             return {}
@@ -91,13 +96,13 @@ class Censors:
         return censors
 
     def singles_out(self, client: NodeId, number: int) -> bool:
-        """Whether validators censor a request but let others pass, or its entry node is in
-        trouble."""
+        """Whether an open request waits for a reason that spares other requests: censorship, or a
+        failed entry node."""
         via = self._requests.via.get((client, number))
         if via and self._availability.has_trouble_via(client, via):
             return True
         censors = self.of(client, number)
-        # A leader that is cut off or being replaced serves nobody, so everybody would wait.
+        # If the leader is cut off or being replaced, all requests wait, censored or not.
         leader, voting = self._log.history.leads[-1].node, self._voting
         is_serving = leader in voting.working and not voting.is_changing
         is_kept_out = (is_serving and leader in censors) or voting.can_keep_out(censors)
@@ -122,13 +127,14 @@ class Censors:
         return all(self.singles_out(client, number) for number in self._requests.sent[client])
 
     def explain_view_change(self) -> bool:
-        """Whether the validators may be between leaders although a fresh request would be served:
-        a coalition has led them there, or they wait only for requests that are singled out."""
+        """Whether censorship explains the present view change, so that it is no outage. Either the
+        censors forced it, or all the requests that have timed out are singled out."""
         waiting = self._requests.sent
         return self._has_steered or (bool(waiting) and all(map(self.explain_wait, waiting)))
 
     def kept_out(self) -> Iterator[KeptOut]:
-        """The open requests whose censors are more than f, or lead, or are the entry node."""
+        """Yields the open requests that censors are in a position to keep out: the censors are more
+        than f, or include the leader or one of the client's entry nodes."""
         if not any(self._active()):
             return
         history = self._log.history

@@ -1,7 +1,9 @@
-"""Compares ``expect.balance`` with the balances after the last block of the agreed chain.
+"""Checks the balances that a scenario expects (``expect.balance``) against those after the last
+block. Each comparison becomes one line of the run's report.
 
-An expectation names an account, or an investor. An investor may *move* to another custodian, and so
-have old and new accounts. A ``lane`` describes one investor's move, with the new account last.
+An expectation names an account, or an investor. An investor may *move*, that is, change to another
+custodian, and then has old and new accounts. Each planned transaction of a move carries a ``lane``,
+which names the investor (``customer``) and the accounts involved, with the new account last.
 """
 
 from __future__ import annotations
@@ -22,45 +24,47 @@ from scenarios.verbs.names import Names, UnknownName
 
 
 def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Yields a line for each expected balance. An investor's name stands for its current account
-    together with what its moves left in earlier ones."""
+    """Yields a line for each expected balance. For an investor, the balance is that of its current
+    account, plus anything that was left behind in its accounts at earlier custodians."""
     if not scenario.expect.balance:
         return
     units = scenario_units(scenario)
     names = facts.names() if facts.names else None
     for row in scenario.expect.balance:
-        wanted, account = parse_amount(row.amount), row.account
+        expected, account = parse_amount(row.amount), row.account
         if names and facts.requests:
-            account = names.balance_account(account, wanted.asset, facts.requests.end_us)
+            account = names.balance_account(account, expected.asset, facts.requests.end_us)
         accounts = [account] if account == row.account else _with_former(account, facts)
-        parts = {id_: facts.balance(id_, wanted.asset, row.partition) for id_ in accounts}
+        parts = {id_: facts.balance(id_, expected.asset, row.partition) for id_ in accounts}
         total = sum(parts.values())
-        is_met, why = total == wanted.minor, ""
+        is_met, why = total == expected.minor, ""
         if total != parts[account]:
             why = f" in {listed(id_ for id_ in accounts if parts[id_])}"
         is_unopened = not any(id_ in facts.accounts for id_ in accounts)
         if is_unopened and names and (elsewhere := _owners_holdings(account, names, facts)):
             is_met, why = False, f" (it was never opened; its owner uses {listed(elsewhere)})"
-        got = show_amount(replace(wanted, minor=total), units.decimals) + why
+        got = show_amount(replace(expected, minor=total), units.decimals) + why
         where = "" if row.partition == "free" else f" ({row.partition})"
-        text = show_amount(wanted, units.decimals)
+        text = show_amount(expected, units.decimals)
         readable = Shown(
-            units.text(wanted.minor, wanted.asset), units.text(total, wanted.asset) + why
+            units.text(expected.minor, expected.asset), units.text(total, expected.asset) + why
         )
         covered = f"the {row.partition} part, at height {facts.count('height'):,}"
         name = account if total == parts[account] else row.account
         verdict = line(f"balance {name}{where}", is_met, text, got, covered, readable)
-        # More than routine transactions are still to come, and they may yet change the balance.
+        # A test may judge a run half-way. If the transactions still to come (`ahead`) do more than
+        # keep the market running, they may yet change the balance, so a mismatch is not judged.
         if facts.ahead.difference(ROUTINE):
             verdict = facts.unless_early(verdict)
-        # Up to release 0.14.0, only the new account counted. A scenario that states that amount
-        # must not fail, so it only gets a warning.
-        has_arrived = account in facts.accounts and parts[account] == wanted.minor
-        yield excused(verdict) if has_arrived else verdict
+        # Up to release 0.14.0, an investor's old accounts didn't count. So that scenarios written
+        # then still pass, a match with the new account alone turns a failure into a warning.
+        new_account_matches = account in facts.accounts and parts[account] == expected.minor
+        yield excused(verdict) if new_account_matches else verdict
 
 
 def _with_former(account: str, facts: Facts) -> list[str]:
-    """An account and, if a move was to fill it, all others that its owner's moves involve."""
+    """Returns ``account`` and, if an investor moves to it, the other accounts of all that
+    investor's moves."""
     lanes = dict.fromkeys(step.lane for step, _ in facts.submissions if step.lane)
     owners = {lane.customer for lane in lanes if lane.accounts[-1] == account}
     accounts = [account]
@@ -71,7 +75,8 @@ def _with_former(account: str, facts: Facts) -> list[str]:
 
 
 def _owners_holdings(account: str, names: Names, facts: Facts) -> list[str]:
-    """The accounts in which the owner of a planned ``account`` holds anything."""
+    """Returns the non-empty accounts of the party that was meant to own the unopened
+    ``account``."""
     try:
         owner = names.owner(account, "")
     except UnknownName:  # A script tried to open it for a party that doesn't exist.

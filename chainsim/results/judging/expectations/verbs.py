@@ -1,8 +1,11 @@
 """Compares the outcome of each verb with what its scenario expects, and words any failure.
 
 A *verb* is an action such as ``pay`` or ``issue``, which sends all the transactions (*steps*) that
-it needs. It must succeed, unless it has an ``expect_code``. A *move* is the verb that takes an
-investor's holdings to another custodian; what stays in the old accounts is a ``Leftover``.
+it needs. It must succeed, unless it has an ``expect_code``. Each verb gets one ``ExpectationLine``
+in the run's report: met, not met, or *unjudged* if the run ended too early to tell.
+
+A *move* is the verb that takes an investor's holdings to another custodian. What stays in the old
+accounts is a ``Leftover``, and what is paid into them afterwards a ``LateCredit``.
 """
 
 from __future__ import annotations
@@ -53,6 +56,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for credit in facts.roots.overtakes.credits:
         late_credits[credit.row.plan.verb if credit.row.plan else None].append(credit)
     for verb, rows in verbs.steps.items():
+        # A verb that repeats an earlier one (same idempotency key) shares that one's outcome.
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
         outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
@@ -64,6 +68,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         step = plans_of(verbs.steps[judged])[outcome.position]
         row = verbs.steps[judged][outcome.position]
         code, why = _result(outcome, judged, row, details, units)
+        # The root cause of a failure may be an earlier move, or a party's absence.
         root = facts.roots.of(row)
         if root.move and not outcome.ok:
             why = lack_after(root.move, clock_of(scenario).at(root.move.at_us))
@@ -73,7 +78,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             why, covered = "; ".join(filter(None, (why, covered))), ""
         if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
             why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
-        # Another branch may have executed a step that the measured one lacks.
+        # After a fork, the step may have executed on another branch, so name the judged branch.
         got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
         got += f" ({why})" if why else ""
         if not outcome.ok and root.kind == "absent":
@@ -86,12 +91,13 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         is_open = not outcome.code and outcome.receipt is None
         # A change of the validator set has its last receipt before it takes effect.
         is_unfinished = is_open or (not outcome.code and verb.is_governance)
-        # A user may save a live run as a scenario at any moment, even with steps open. But a test
-        # must save only after the steps that are due.
+        # A scenario that was saved from a run in progress ends before its plan does (`is_cut`). A
+        # missing result is then excused if the step lies after the end, or if a user has changed
+        # the run by hand (`set_aside`).
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
         # A user may also quit, or rewind the run, before a verb typed into it has a result.
-        was_left = facts.interrupted and wanted == IGNORED
-        if is_open and (was_left or (is_cut(scenario) and may_be_open)):
+        is_abandoned = facts.interrupted and wanted == IGNORED
+        if is_open and (is_abandoned or (is_cut(scenario) and may_be_open)):
             result = unjudged(result, "the run ends before its result")
         elif is_unfinished and not result.ok and facts.is_under_way(row):
             result = unjudged(result, NOT_DUE if row.offered_us is None else "under way")
@@ -106,6 +112,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             if not outcome.ok:
                 result = replace(result, root_cause=root)
         elif result.asked and wanted != OK:
+            # The expected refusal occurred, but it may hide another failure within the same move.
             other = verbs.other_ending(judged, receipts, wanted)
             if other is not None:
                 result = _with_other_ending(result, *other, text, place, facts)
@@ -113,6 +120,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
+    """Yields a remark for each amount that was paid into an old account after a move."""
     for credit in credits_:
         amount, move = units.text(credit.amount, credit.asset), credit.move
         text = f"{amount} went to the old account {move.account}, after {move_name(move)}"
@@ -120,7 +128,8 @@ def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
 
 
 def _remaining_leftovers(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
-    """Yields what a move left behind, except reserved amounts that their trades have since used."""
+    """Yields what a move left behind and is still there. An amount that was reserved for a trade
+    is gone once that trade has settled."""
     for left in leftovers:
         if left.kind != "reserved":
             yield left
@@ -137,8 +146,8 @@ def _remaining_leftovers(leftovers: Iterable[Leftover], facts: Facts) -> Iterato
 def _with_other_ending(
     result: ExpectationLine, row: RequestRow, code: str, text: str, place: str, facts: Facts
 ) -> ExpectationLine:
-    """The line of a move that got its expected refusal, but also failed in another way at
-    ``row``."""
+    """Returns the line, as a warning, for a move that was refused as expected, but whose request
+    ``row`` also failed with another ``code``."""
     assert row.plan
     assert row.plan.lane
     if not code and facts.is_under_way(row):
@@ -165,7 +174,7 @@ def _predicate(outcome: VerbOutcome, wanted: str) -> str:
 def _result(
     outcome: VerbOutcome, verb: PlannedVerb, row: RequestRow, details: Refusals, units: Units
 ) -> tuple[str, str]:
-    """The code of an outcome, and the reason of a failure."""
+    """Returns the outcome's code as it is shown, and the reason if the verb failed."""
     code, reason, step = outcome.code, "", row.plan
     assert step is not None
     if outcome.ok:
@@ -184,7 +193,7 @@ def _result(
     elif outcome.delivered is not None:
         reason = shortfall(outcome, verb, units)
     elif outcome.receipt.code == OK:
-        # The verb's sale has only its own order, unless the buyer's firm has sent others.
+        # The ledger accepted the last transaction, but the order lapsed, as at a limit on holders.
         lapses = limit_lapses(outcome.receipt.data).values()
         detail = next((lapse.detail for lapse in lapses if lapse.code == code), "")
         why = refusal(code, details.readable(detail, step) if detail else "", limit_in(detail))

@@ -1,7 +1,9 @@
-"""The rows of the table of settlements. Amounts are minor units, times microseconds of the run.
+"""The rows of the table of settlements, which lists every payment and delivery of a run with its
+deadline and outcome. Amounts are in minor units, and times in microseconds since the run began.
 
-A ``Movement`` groups the rows that share one side: a coupon is one movement, with a row for each
-holder's account. Most methods therefore take the ``account`` that selects a row.
+A ``Movement`` groups the rows that have the same payer or payee: a coupon is one movement, with a
+row for each holder's account. Most methods therefore take the ``account`` that selects a row.
+Movements are first collected from the chain, and then *judged* against their deadlines.
 
 The *plan* is the list of transactions (*steps*) that the scenario sends. A *verb* is an action of
 several steps, such as ``issue``. A *void* row was never meant to settle, and so is no failure.
@@ -30,7 +32,8 @@ from nodes.ledger.values.records import LIMITS
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""
 _OF_WHOLE_SERIES: Final = (E_CAP, *(limit.code for limit in LIMITS.values() if limit.is_joint))
-"""The codes of refusals at a limit on a whole series, and not on one holder."""
+"""The codes with which the ledger refuses a transaction that exceeds a limit on a whole series,
+such as its maximum size, rather than a limit on one holder."""
 
 
 class Leg(NamedTuple):
@@ -50,7 +53,7 @@ class Goods(msgspec.Struct, frozen=True, gc=False):
     unit: str = ""
     """The currency of the face value, a commodity's unit, or the currency an exchange delivers."""
     legs: Mapping[str, Leg] = _EMPTY
-    """The deliveries that can't be derived from the accounts of the cash."""
+    """Explicit deliveries by account. For other rows, ``Movement.delivery`` derives them."""
 
 
 class Payout(msgspec.Struct, frozen=True, gc=False):
@@ -59,13 +62,15 @@ class Payout(msgspec.Struct, frozen=True, gc=False):
     tax_account: str = ""
     taxes: Mapping[str, int] = _EMPTY
     cash_accounts: Mapping[str, str] = _EMPTY
-    """The holders' accounts that are paid into another account."""
+    """Holder's account -> the account that receives its cash, where the two differ."""
     retained: Mapping[str, int] = _EMPTY
-    """The frozen or reserved cash that the accounts in ``cash_accounts`` receive themselves."""
+    """Holder's account -> the part of its cash that is frozen or reserved, and so stays in that
+    account instead of going to the one in ``cash_accounts``."""
 
 
 class Overtime(NamedTuple):
-    """The period after a regular close in which an extension can keep a movement on time."""
+    """The period after the market's regular closing time. If the opening hours are extended, a
+    movement that was due at the close and settles in this period is still on time."""
 
     close_us: int
     limit_us: int
@@ -77,46 +82,48 @@ class Due(msgspec.Struct, frozen=True, gc=False):
 
     date: datetime.date | None = None
     at_us: int | None = None
-    """The stated deadline. In the table it is the earliest of all limits; None if none is known."""
+    """The stated deadline; after judging, the earliest of all deadlines. None if none is known."""
     requested_us: int | None = None
     """The time at which a payment was requested. It is due by the end of that day."""
     agreed_us: int | None = None
     """The time at which a trade without a settlement date was to be agreed. It is due that day."""
     overtime: Overtime | None = None
-    """Set in the table if the movement is due at a close, and has not ended by then."""
+    """Set by judging, if the movement was due at the market's close and was still open then."""
     is_moved: bool = False
     """Whether a holiday that was announced during the run changed the date."""
     deadline: Deadline | None = None
-    """In the table: the kind of the earliest limit; None if the movement has none."""
+    """Set by judging: which kind of deadline came first; None if the movement has none."""
 
 
 class Plan(msgspec.Struct, frozen=True, gc=False):
-    """The requests that stand behind a movement."""
+    """Links a movement to the requests and planned steps that were to bring it about."""
 
     origin: RequestRow | None = None
-    """The request or planned step that states it: a payment, a proposal or a bid."""
+    """The request or planned step that creates the movement: a payment, a proposal or a bid."""
     step: int | None = None
     """The position in the plan of the step that was to settle it."""
     at_us: int | None = None
     """When the scenario planned to settle it."""
     attempt: RequestRow | None = None
-    """The step that a limit on issuance refused, or else the first that failed to pay it."""
+    """A failed attempt to settle: the step that the ledger refused because of a limit on issuance,
+    or else the first step that failed to pay."""
     agreement_refusal: str = ""
     """The code with which the ledger refused the agreement of a trade that was never agreed."""
     step_start_us: int = 0
-    """The start of the wait of ``step``, if its verb has no planned time (``at``)."""
+    """For a verb without a planned time (``at``): the time from which its delay is measured."""
     source: str = ""
-    """The place of an ``issue`` verb in the plan. Its sale may have no ``origin``."""
+    """For a sale by an ``issue`` verb, which may have no ``origin``: the verb's position in the
+    scenario."""
     order: RequestRow | None = None
     """The buyer's SUBSCRIBE in an ``issue`` verb, if the verb has one."""
 
     @property
     def start_us(self) -> int | None:
-        """The time from which a delay counts. A verb's normal wait for its turn is no delay."""
+        """The time from which a delay counts. Waiting for earlier verbs is not a delay."""
         return None if self.at_us is None else max(self.at_us, self.step_start_us)
 
     def settling_request(self, steps: Sequence[RequestRow]) -> RequestRow | None:
-        """The step that was to settle the movement, or else the request that states it."""
+        """Returns the step that was to settle the movement, or else its ``origin``."""
         return self.origin if self.step is None else steps[self.step]
 
 
@@ -149,14 +156,14 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_owed: bool = True
     """Whether the rows are obligations; a transfer or a bid is only requested."""
     is_binding: bool = True
-    """False for an obligation that only the plan has, because the ledger never got that far."""
+    """False for an obligation that the scenario planned, but that never arose on the ledger."""
     is_urgent: bool = False
     """Whether this is a queued payment that goes before its payer's ordinary ones."""
     due: Due = Due()
     ending: Ending | None = None
     """None while the movement can still settle."""
     opened_by: Digest = b""
-    """The executed request that states the movement."""
+    """The digest of the executed request that created the movement."""
     paid_by: Digest = b""
     """The request that paid the obligation, or that put it into the queue."""
     plan: Plan = Plan()
@@ -167,9 +174,11 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     blocked_by: Mapping[str, AuthorityOrder] = _EMPTY
     """The authority's order, such as a freeze, that kept each row from settling."""
     comparisons: Mapping[str, Comparison] = _EMPTY
-    """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
+    """By account: how a row compares with the same run without faults, if the scenario asks for
+    that run (``expect.beside``). Only rows that differ, are late or failed have an entry."""
     cause: Cause | None = None
-    """The change of custodian or absent party behind the outcome, if this run alone shows it."""
+    """The reason for the outcome, such as a change of custodian or an absent party, if that is
+    evident from this run alone."""
 
     @property
     def ended_us(self) -> int | None:
@@ -198,7 +207,7 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def reason(self) -> str:
-        """The text on why the rows did not settle: their ending, or else a refused attempt."""
+        """Why the rows did not settle: the ending's reason, or the code of a refused attempt."""
         if self.ending:
             return self.ending.reason
         code = self.plan.agreement_refusal or (self.plan.attempt.code if self.plan.attempt else "")
@@ -210,7 +219,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.currency or self.series
 
     def excused(self, excuse: Ending | None) -> Movement:
-        """The movement as void, unless there is no excuse, or it has settled or is void already."""
+        """Returns the movement with the void ending ``excuse``, so that it counts as no failure. A
+        movement that has settled or is void already is returned unchanged."""
         if excuse is None or self.settled_us is not None or self.is_void:
             return self
         return replace(self, ending=replace(excuse, at_us=self.ended_us))
@@ -220,14 +230,17 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.amounts[account] if self.currency else self.goods.quantities[account]
 
     def sides(self, account: str) -> tuple[str, str]:
-        """(debtor, creditor) of a row. The creditor of a holding's income is its cash account."""
+        """Returns (debtor, creditor) of a row. For a coupon or redemption, the creditor is the
+        account that receives the holder's cash."""
         if account in self.payout.cash_accounts:
             return self.debtor, self.payout.cash_accounts[account]
         return (account, self.creditor) if self.creditor else (self.debtor, account)
 
     def responsible(self, account: str) -> str:
-        """The account for which a row counts as a payment: that of its debtor or, if a limit on
-        the whole series held up an issue, that of the issuer."""
+        """Returns the account that counts as the row's payer in the totals, normally its debtor.
+
+        If a sale of new securities was late or failed because of a limit on the whole series, the
+        buyer is not at fault, so the issuer's account is returned."""
         debtor, creditor = self.sides(account)
         if self.kind not in ("allotment", "auction") or self.outcome not in BREACHES:
             return debtor
@@ -257,8 +270,10 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     def by_asset(
         self, account: str, minor: int | None, valuation: Valuation
     ) -> list[tuple[str, int | None]]:
-        """(asset, amount) of a row whose value is ``minor``. An exchange of two currencies counts
-        in both only if no rate connects them, since one total would otherwise have it twice."""
+        """Returns the (asset, amount) pairs that a row worth ``minor`` adds to totals by asset.
+
+        An exchange of two currencies normally adds only one side, since totals convert both into
+        one unit and would count it twice. It adds both sides if no exchange rate is known."""
         amounts = [(self.asset, minor)]
         if self.kind == "trade" and self.series in valuation.currencies:
             leg = self.goods.legs[account]

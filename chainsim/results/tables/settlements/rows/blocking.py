@@ -1,13 +1,15 @@
-"""Finds the order of an authority, such as a freeze, that keeps a settlement from happening.
+"""Finds the *order* of an authority, such as a freeze or a seizure, that keeps a settlement from
+happening, so that the table of settlements can name it as the reason.
 
-A receipt's code doesn't suffice: a barred party is refused like an unknown one, seized cash is
-simply missing, and a queued payment waits without any refusal. So ``Books``, the money checks' copy
-of the ledger's state, is consulted at the moment when a row of the table of settlements is refused
-or ends, and at the end for a row that still waits.
+The ledger's error code doesn't suffice: a barred party is refused like an unknown one, seized cash
+is simply missing, and a queued payment waits without any refusal. So this module looks at
+``Books``, the checks' copy of the ledger's state. It does so when a settlement (a ``row``) is
+refused or ends, and at the end of the run if it still waits.
 
-After a *move*, an investor's change of custodian, the scenario names the investor's new account. An
-order that keeps the holdings from reaching that account, or the account from being opened, stops
-that business too.
+A *leg* is one transfer within a settlement, such as a trade's cash. A *claim* is an attestation
+about a party, such as its verified identity, which an authority can revoke. A *move* is an
+investor's change of custodian. The scenario uses the new account after a move, so an order that
+keeps the holdings in the former account also blocks settlements on the new one.
 """
 
 from __future__ import annotations
@@ -43,19 +45,21 @@ class Blocking:
     def __init__(self, books: Books) -> None:
         self._books: Final = books
         self._latest: Final[dict[tuple[str, str], AuthorityOrder]] = {}
-        """The latest order by type and party or account; an empty name stands for any."""
+        """(transaction type, party or account) -> the latest such order. The key (type, "") has the
+        latest order of that type against anyone."""
         self._seized: Final = Counter[tuple[str, str]]()
         """The amounts taken from each (account, asset)."""
         self._refused: Final[dict[Digest | str, AuthorityOrder]] = {}
-        """The order behind the refusal of a request, or of a step of the trade with this id."""
+        """Request digest or trade id -> the order because of which the ledger refused it."""
         self._lockouts: Final[dict[str, AuthorityOrder]] = {}
-        """The order that replaced a party's key of genesis, with which its client still signs."""
+        """Party -> the order that replaced its original key. The party's client still signs with
+        the old key, and so is locked out."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
         self._minting_bans: Final[dict[tuple[str, str], AuthorityOrder]] = {}
         """The latest revocation of a minter's authority, by party and currency, unless renewed."""
         self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
-        """By series and code of refusal: the order that has set a limit which is in force."""
+        """Series -> error code of a limit on holders -> the order that set that limit."""
         self._halts: Final = defaultdict[str, list[AuthorityOrder]](list)
         """By series: all its halts, including those that were lifted."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
@@ -67,8 +71,8 @@ class Blocking:
         self._former: Final = defaultdict[str, set[str]](set)
         """New account of a move -> the former accounts whose holdings are to reach it."""
         self._former_freezes: Final = defaultdict[str, dict[int, AuthorityOrder | None]](dict)
-        """New account of a move -> time -> a freeze on its former accounts from then on, or
-        None."""
+        """New account of a move -> time -> the freeze that is in force on one of the former
+        accounts from that time on, or None."""
 
     def follow_moves(self, plan: Iterable[Submission]) -> None:
         """Note the moves of a plan, before the first receipt."""
@@ -105,7 +109,7 @@ class Blocking:
             self._note_refusal(receipt, request)
 
     def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
-        if changes_custodian(self._books, body):  # It takes nothing from its owner.
+        if changes_custodian(self._books, body):  # a move is a forced transfer, but no seizure
             return
         order = AuthorityOrder(receipt.type, receipt.client, getattr(body, "order", ""))
         target = getattr(body, "party", "")
@@ -140,6 +144,7 @@ class Blocking:
                 )
 
     def _note_freezes(self, at_us: int) -> None:
+        """Note for each move whether one of its former accounts is now frozen, fully or in part."""
         in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
         for id_, former in self._former.items():
             freezes: list[AuthorityOrder] = []
@@ -176,11 +181,12 @@ class Blocking:
         return sale.security.terms.id if sale else ""
 
     def on_ledger(self, row: Movement) -> Movement:
-        """Mark an obligation that ends now, or that still waits."""
+        """Returns ``row`` with ``blocked_by`` set from the ledger's present state. Called when an
+        obligation ends, and for one that still waits."""
         if not self._has_orders or row.settled_us is not None or row.is_void:
             return row
         code = row.ending.code if row.ending else ""
-        # The ledger settles these by itself, so no refusal shows their obstacle.
+        # The ledger settles queued payments and trades by itself, so they wait without a refusal.
         is_queued = row.kind == "payment" or row.paid_by in self._matches
         orders = {}
         for account in row.amounts:
@@ -194,29 +200,32 @@ class Blocking:
         return replace(row, blocked_by=orders) if orders else row
 
     def refused(self, row: Movement) -> Movement:
-        """Mark a row whose own request, or a later step of whose trade, an order has stopped."""
+        """Returns ``row`` with ``blocked_by`` set if an order made the ledger refuse its request
+        or, for a trade, one of its later transactions."""
         if row.settled_us is not None or row.blocked_by:
             return row
         origin = row.plan.origin
         order = self._refused.get(origin.digest if origin else row.opened_by)
         if row.kind == "trade":
             order = order or self._refused.get(row.reference)
-        # The row of a sale has only the code of its refusal, which can't tell two halts apart.
+        # For a sale, only the error code is known. So name the halt only if the series had no
+        # other.
         ending, halts = row.ending or row.plan.attempt, self._halts.get(row.series, [])
         if ending and ending.code == codes.E_HALTED and len(set(halts)) == 1:
             order = order or halts[0]
-        # Validators drop a request under a replaced key, unless they have already ordered it.
+        # A request signed with a replaced key gets no result, or E_SIG if it was already in a
+        # block.
         if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
             order = order or self._lockouts.get(origin.plan.party)
         if origin and origin.reason == codes.E_FROZEN and origin.refused_us:
-            order = order or self._withholding(row, origin.refused_us)
+            order = order or self._freeze_before_move(row, origin.refused_us)
         return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
 
-    def _withholding(self, row: Movement, at_us: int) -> AuthorityOrder | None:
-        """The freeze that lay on a giver's former accounts when a row was given up at ``at_us``.
+    def _freeze_before_move(self, row: Movement, at_us: int) -> AuthorityOrder | None:
+        """Returns the freeze that was in force at ``at_us`` on a former account of the row's payer.
 
-        No receipt shows it: a frozen customer gets no new account, and business on that account is
-        never sent.
+        No receipt shows this case: a frozen investor gets no new account, so the transactions for
+        that account are never sent.
         """
         for leg in (leg for account in row.amounts for leg in row.legs(account)):
             freezes = self._former_freezes.get(leg.source, {})
@@ -226,16 +235,19 @@ class Blocking:
         return None
 
     def _account(self, id_: str) -> Account | None:
-        """An account of the ledger, or else one that a move is to open for registered parties."""
+        """Returns an account of the ledger, or one that a move has yet to open. The latter counts
+        only if its owner and custodian are registered."""
         planned = self.planned_accounts.get(id_)
         if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
             return self._books.accounts.get(id_, planned)
         return self._books.accounts.get(id_)
 
     def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
-        """The first order that forbids one of the legs now, and explains any refusal ``code``."""
+        """Returns the first order that now forbids one of the legs. If the ledger has refused them
+        with ``code``, only an order that can cause this code counts."""
         for leg in legs:
-            # The refusal of an unopened account comes first, and hides any order's own code.
+            # The ledger refuses an unopened account before it looks at orders. The code then says
+            # nothing about them, so any order counts.
             planned = self.planned_accounts.keys() & {leg.source, leg.target}
             is_hidden = not self._books.accounts.keys() >= planned
             for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
@@ -246,7 +258,7 @@ class Blocking:
         return None
 
     def _limit_on(self, leg: Leg, code: str) -> AuthorityOrder | None:
-        """The order whose limit on holders has refused a leg, or keeps a matched trade waiting."""
+        """Returns the order that set a limit on holders which the leg would exceed, if any."""
         orders = self._limits.get(leg.asset)
         if not orders:
             return None
@@ -255,7 +267,8 @@ class Blocking:
         books = self._books
         security = books.securities[leg.asset]
         seller, buyer = books.accounts.get(leg.source), books.accounts.get(leg.target)
-        # No receipt names the limit, so an order is certain only if none is left from the terms.
+        # A queued trade has no code that names the limit. If some limits come from the series'
+        # original terms and not from orders, one of those may be the obstacle, so name no order.
         if not (seller and buyer) or len(orders) < len(security.terms.rules.limits):
             return None
         objections = chain(
@@ -273,7 +286,7 @@ class Blocking:
     def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
         """Yield the freezes and seizures that keep a leg's source from paying."""
         yield from self._full_freezes(leg.source)
-        # Other orders are the obstacle only if what they keep back would have covered the leg.
+        # A partial freeze or a seizure is to blame only if its amount would have filled the gap.
         lacking = leg.amount - self._books.balances.get((leg.source, leg.asset, "free"), 0)
         for amount, order in self._kept_back(leg.source, leg.asset):
             if 0 < lacking <= amount:
@@ -281,7 +294,8 @@ class Blocking:
             lacking -= amount
 
     def _kept_back(self, source: str, asset: str) -> Iterator[tuple[int, AuthorityOrder]]:
-        """The amounts that orders keep from being free in an account, also in its former ones."""
+        """Yield (amount, order) for what is frozen in or was seized from an account, and from the
+        accounts that its owner has moved from."""
         for id_ in (source, *sorted(self._former.get(source, ()))):
             if id_ != source and (freeze := next(self._full_freezes(id_), None)):
                 yield self._books.balances.get((id_, asset, "free"), 0), freeze
@@ -291,8 +305,8 @@ class Blocking:
                 yield seized, self._latest["FORCED_TRANSFER", id_]
 
     def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
-        """Yield the bars, lost licences, pause and halt that stop a leg. None stands for such a
-        state that no order of this chain has brought about."""
+        """Yield the orders that stop a leg by barring an owner, taking a custodian's licence,
+        pausing the ledger or halting the series. Yield None if the order itself was not seen."""
         books = self._books
         for account in filter(None, map(self._account, (leg.source, leg.target))):
             if account.owner in books.barred:
@@ -306,7 +320,8 @@ class Blocking:
             yield self._halts[leg.asset][-1]
 
     def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
-        """The revocations of claims that a leg needs, and that no other issuer has made."""
+        """Yield the orders that revoked a claim which the leg needs, unless the party has a valid
+        claim of that kind from another issuer."""
         books = self._books
         source, target = self._account(leg.source), self._account(leg.target)
         giver, taker = (account.owner if account else "" for account in (source, target))
