@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim import _packages
 
+# Another project's package called `nodes`, `consensus` or `scenarios` may hide chainsim's own.
 _packages.check_on_first_use()
 
 __version__: Final = "0.18.0"

@@ -1,7 +1,7 @@
 """Describes how a protocol's honest validators behave, in terms that fit every protocol.
 
-Checks and figures must know, for example, whether a lost vote is resent, to tell how long progress
-may take. They read a ``Conduct`` instead of the options of a particular protocol.
+The liveness checks and the reports must know, for example, whether a lost vote is resent, to tell
+how long progress may take. They read a ``Conduct`` instead of the options of a particular protocol.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
     remembers_votes: bool = True
     """Whether a validator's view and votes survive a restart."""
     joins_early: bool = True
-    """Whether a validator joins a later view once f+1 ask for it; if not, it takes a quorum."""
+    """Whether a validator joins a later view once f+1 ask for it; if not, it waits for a quorum."""
     adapts_timeout: bool = True
     """Whether the first time-out of a block grows after slow blocks."""
     max_timeout_us: int | None = None
@@ -31,12 +31,13 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
     empty_block_us: int | None = None
     """The time after a block at which an empty one follows; None: blocks need requests."""
     max_build_us: int | None = None
-    """The execution time that fills a block; None: time doesn't limit its size."""
+    """The maximum time that a block's transactions may take to execute; None: no limit."""
     max_lead_us: int | None = None
-    """Validators reject a block whose time is ahead of their clock by more than this; a smaller
-    lead delays the next block. None: they postpone a block beyond the drift bound."""
+    """How far a block's timestamp may be ahead of a validator's clock before the block is rejected.
+    None: a block that is too far ahead is not rejected, but handled later."""
     follows_besu: bool = False
-    """Whether the validators model Besu's, in which membership changes take effect sooner."""
+    """Whether the validators imitate Hyperledger Besu's QBFT. Results then warn that the simulated
+    change of a validator set doesn't take as long as in Besu."""
 
     def block_txs(self, max_txs: int, execute_us: int) -> int:
         """The number of transactions in a full block, if each takes ``execute_us`` to execute. Both
@@ -50,8 +51,9 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
         return min(first_us << doublings, self.max_timeout_us or first_us << doublings)
 
     def block_delay_us(self, interval_us: int, idle_us: int) -> int:
-        """The time from one block to the next, if a request arrives ``idle_us`` after the first.
-        With empty blocks and a strict interval, it is rounded up to a multiple of the interval."""
+        """Return the time from one block to the next, if a request arrives ``idle_us`` after the
+        earlier block. This is ``interval_us``, unless the protocol paces all blocks and makes empty
+        ones. Then the block comes at the next multiple of the interval, or with the empty block."""
         if not (self.paces_full_blocks and self.empty_block_us and interval_us):
             return interval_us
         # Round up to the next multiple of the interval.

@@ -4,6 +4,8 @@ An entry node forwards the client's requests to the validators and reports their
 signs, stores and retransmits like any other. When its oldest request times out at the present node,
 it moves to the next one, and stays there for as long as that answers. The request keeps its number,
 so the ledger executes it once, however many nodes have forwarded it.
+
+A single request may instead name an entry node for itself (``_via``), and then always goes there.
 """
 
 from __future__ import annotations
@@ -45,7 +47,8 @@ class EntryClient(Client):
     ) -> None:
         super().__init__(id_, party, spec, signer, cosigners, keys_of)
         self._nodes: Final = nodes
-        self._turn = 0
+        self._switches = 0
+        """The number of times that the client has switched to its next node."""
         self._sent_through: Final[dict[int, set[NodeId]]] = {}
         """For each open request, the nodes that have been given it and whose answer counts."""
         self._tried_here: Final[set[int]] = set()
@@ -54,7 +57,7 @@ class EntryClient(Client):
     @property
     def entry_node(self) -> NodeId:
         """The node through which the client sends at present."""
-        return self._nodes[self._turn % len(self._nodes)]
+        return self._nodes[self._switches % len(self._nodes)]
 
     def handle(self, event: Event) -> list[Effect]:
         effects = super().handle(event)
@@ -64,8 +67,8 @@ class EntryClient(Client):
         return self._via(number) or self.entry_node
 
     def idle(self, now_us: int) -> Idle | None:
-        """Describe the retransmissions. They repeat only after a turn of all nodes, and skipping
-        less could pass over the one node that has come back."""
+        """Describe the client's periodic retransmissions, so that the simulator can skip idle time.
+        The period is a full cycle through the nodes: a shorter skip might miss a recovered node."""
         idle = super().idle(now_us)
         if idle is None:
             return None
@@ -77,14 +80,14 @@ class EntryClient(Client):
         return [Send(self.entry_node, EntryRequest.of(request))]
 
     def _retransmit(self, now_us: int) -> list[Effect]:
-        """Resend overdue requests, through the next node if the present one had its chance."""
+        """Resend overdue requests. Switch nodes first if the oldest timed out at this node."""
         effects: list[Effect] = []
         due = [open_.request for open_ in self._retries.take_due(now_us)]
-        # A request that went through its own or an earlier node says nothing about the present one.
+        # Only a request that was sent through the present node can show that this node has failed.
         oldest = next((number for number in self._outstanding if not self._via(number)), None)
         has_timed_out = oldest in self._tried_here and any(r.number == oldest for r in due)
         if has_timed_out and len(self._nodes) > 1:
-            self._turn += 1
+            self._switches += 1
             self._tried_here.clear()
             effects.append(EntryChosen(self.entry_node))
         for request in due:

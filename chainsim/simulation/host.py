@@ -1,8 +1,11 @@
 """The life cycle of a simulated node's process: boot, crash, pause and resume.
 
-``SimHost`` adds these to the CPU of ``processor``, and the faults call them. A crash loses the node
-object, its queued events and its unsynced writes; a boot builds a new node from the disk. A
-client's host also keeps the submissions that wait while its process is down.
+``SimHost`` adds these to ``Processor``, which simulates the CPU, and the faults call them. A crash
+loses the node object, its queued events and its unsynced writes; a boot builds a new node from the
+disk. A client's host also keeps the transactions that its user submits while the process is down.
+
+The base classes define most attributes. Among them, ``promised`` logs what a replica has committed
+itself to, such as its votes, so that a check can tell whether a restart has forgotten any.
 """
 
 from __future__ import annotations
@@ -57,7 +60,7 @@ class SimHost(Processor):
         self.user: Final = User()
         """For a client: the user whose transactions it sends."""
         self.boot_milestones: list[do.Milestone] = []
-        """The progress reports (``Milestone``) of the latest boot, most of them replayed from the
+        """The protocol events (``Milestone``) of the latest boot; most are replayed from the
         disk."""
 
     @property
@@ -80,6 +83,8 @@ class SimHost(Processor):
         if self.disk.has_lost_votes:
             self._world.recorder.detail(VotesLost(now_us, self.id))
         contents = self.disk.open()
+        # ``forgotten`` describes any loss of data. A node may start afresh only if it is no
+        # validator, or has a new key; under its old key it could contradict its earlier votes.
         if contents.forgotten and not self._lost_its_key():
             self.disk.format()  # start as a new node
             contents = self.disk.open()
@@ -96,7 +101,7 @@ class SimHost(Processor):
         if self.keys is not None:
             self.keys.stored()
         self._start(now_us, contents)
-        self._world.faults.freeze(now_us, self)
+        self._world.faults.freeze(now_us, self)  # pauses the new process if a fault demands that
 
     def _start(self, now_us: int, contents: Found) -> None:
         record = self._world.recorder.record
@@ -148,8 +153,9 @@ class SimHost(Processor):
         """End the process; ``survival`` selects which writes the disk keeps."""
         assert self.node is not None, f"{self.id} is down already"
         self.incarnation += 1
+        # Between steps, log the present commitments, even if a buggy step didn't store them.
         if self.released is None and not self.outbox.is_applying:
-            self.promised.note()  # also covers a step that should have written and didn't
+            self.promised.note()
         self.promised.crashed(survival)
         self.kept = self.buffer_peaks()
         if isinstance(self.node, Validator):
@@ -221,7 +227,8 @@ class SimHost(Processor):
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
         self.handler = self._recorded(self._transcribed(handle))
         assert self.node is not None
-        # The fast path for votes bypasses the handler, so it is off if that is wrapped or watched.
+        # ``count`` is a shortcut that tallies a vote without calling the handler. It must be off if
+        # a fault has wrapped the handler, or if anything needs to observe each step.
         use_handler = self._world.plain or self.work_watched or handle != self.node.handle
         use_handler = use_handler or self.cores is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
@@ -237,8 +244,9 @@ class SimHost(Processor):
 
         def transcribed(event: Event) -> list[do.Effect]:
             at_us = event.now_us if self.clock is None else self.clock.read_at_us
+            # Invariants are normally checked when a timer expires, but this replica has none left.
             if isinstance(event, Receive) and not self.timers.ids:
-                self.inspect(at_us)  # it has lost its last timer, so no expiry will show that
+                self.inspect(at_us)
             shipped = replica.core.transcript = []
             effects = handle(event) or []
             self._world.recorder.detail(VariantHandled(at_us, self.id, event, effects, shipped))
@@ -261,8 +269,8 @@ class SimHost(Processor):
         return recorded
 
     def set_clock(self, now_us: int, clock: Clock | None, unnoticed_us: int = 0) -> None:
-        """Replace the node's clock (None: an exact one). Timers keep their remaining local time,
-        minus ``unnoticed_us`` that a clock jump skipped."""
+        """Replace the node's clock (None: an exact one). Each timer keeps its remaining local time,
+        less ``unnoticed_us``, the time that the clock has jumped ahead."""
         before, self.clock = self.clock, clock
         self.timers.follow(now_us, before, unnoticed_us)
 
@@ -274,6 +282,8 @@ class SimHost(Processor):
         self._offer(now_us, event_id, order, ticket)
 
     def _offer(self, now_us: int, event_id: int, order: Order, ticket: int) -> None:
+        """Hand a transaction to the client now, or queue it if the client is busy. ``ticket`` is
+        its serial number. If the client is down, ``_resubmit`` offers it again after the boot."""
         operation, cosigners, via = order
         event = operation, cosigners, ticket, via
         if self.busy_until_us <= now_us:

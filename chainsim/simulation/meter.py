@@ -1,8 +1,12 @@
 """Measures the busy time and the queueing delay of a node's CPU, uplink, downlink or disk.
 
 The results show where a network's bottleneck is. A *window* is one interval of the time series, and
-a *busy period* is a stretch of work without a break. A delay is *notable* if it exceeds a fixed
-fraction of the protocol's time-out.
+a *busy period* is a span of work without a break. A delay is *notable*, and is recorded in the
+trace, if it exceeds a small fraction of the protocol's time-out.
+
+A busy period is *slow* if it delays some work by a quarter of the time-out. Slow periods that are
+separated only by short breaks form one congestion. If that lasts for a whole time-out or more, the
+resource counts as *saturated* during it.
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ from scenarios.support.rng import PPM
 MAX_WINDOWS: Final = 32
 """The maximum length of a usage time series; longer runs merge neighbouring intervals."""
 SATURATION_SHARE: Final = 4
-"""A resource is saturated once its delay reaches the request time-out divided by this."""
+"""A busy period is slow once its delay reaches the request time-out divided by this."""
 
 
 class ResourceUse(msgspec.Struct, frozen=True, kw_only=True):
@@ -33,8 +37,8 @@ class ResourceUse(msgspec.Struct, frozen=True, kw_only=True):
     max_wait_us: int
     """The longest time that a piece of work spent in the queue."""
     saturated_us: int
-    """The busy time of the periods in which the resource delayed work by at least a quarter of a
-    time-out, and was busy for at least a whole one. Breaks shorter than the delay don't count."""
+    """The busy time during which the resource was saturated: it delayed work by a quarter of a
+    time-out or more, for at least a whole time-out. Breaks shorter than the delay are ignored."""
     window_us: int
     busy_series_ppm: tuple[int, ...]
     """The busy share in each window of ``window_us``, from time 0."""
@@ -63,16 +67,17 @@ class Meter:
         self._emit: Final = emit
         self._reported: Final[dict[Queue, Delayed]] = {}
         self._total_us = self._free_us = self._saturated_us = 0
+        """All busy time, the time at which the queued work ends, and all past saturation."""
         self._period_us = self._period_delay_us = 0
         """Start of the current busy period, and the longest notable delay in it."""
         self._carried_us = 0
-        """The total length of earlier congested periods with only short breaks since."""
+        """The length of the current congestion's earlier busy periods."""
         self._window_us = self.window_end_us = timeout_us
         self._busy = [0]
         """Cumulative busy time at the start of each window."""
         self._waits = [0]
         self.known_wait_us = 0
-        """Before ``window_end_us``, a call of ``wait`` with at most this delay changes nothing."""
+        """A wait already seen in this window. For speed, callers skip ``wait`` for shorter ones."""
 
     def work(self, now_us: int, start_us: int, end_us: int) -> None:
         """Account for work that is queued now and occupies the resource from start to end."""
@@ -107,7 +112,8 @@ class Meter:
             self._report(now_us, now_us, end_us, self._resource)
 
     def repeat(self, since_us: int, period_us: int, times: int, busy_us: int) -> None:
-        """Account for skipped periods from ``since_us`` on, each with ``busy_us`` of work."""
+        """Account for idle time that the simulator skipped: from ``since_us`` on, ``times`` equal
+        periods, each with ``busy_us`` of work."""
         before_us = self._total_us
         while self.window_end_us <= since_us + times * period_us:
             passed_us = max(0, self.window_end_us - since_us)
@@ -157,8 +163,7 @@ class Meter:
         return SATURATION_SHARE * self._period_delay_us >= self._timeout_us
 
     def _slow_us(self, now_us: int) -> int:
-        """The length of the current congestion: this busy period if slow, and those carried
-        over."""
+        """The length of the current congestion so far, including this busy period if it is slow."""
         length_us = min(self._free_us, now_us) - self._period_us
         return self._carried_us + (length_us if self._is_slow else 0)
 
@@ -192,7 +197,7 @@ class Meter:
         self._period_delay_us = max(self._period_delay_us, delay_us)
         last = self._reported.get(queue)
         if last is None or delay_us > last.delay_us or until_us > last.until_us:
-            # Rounded up in both directions, so that one record covers the work that follows.
+            # Overstate the delay and its duration, so that similar delays need no new record.
             delay_us += delay_us // 8
             until_us += self._timeout_us // 2
             record = Delayed(now_us, self._node, queue, since_us, until_us, delay_us)

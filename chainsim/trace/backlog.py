@@ -24,7 +24,8 @@ class Backlog(Recorder):
         self._unread: Final[list[Any]] = []
 
     def follow(self, source: Recorder) -> None:
-        """Buffer each record of ``source`` that has a subscriber here. Subscribe them first."""
+        """Buffer each record of ``source`` that has a subscriber here. Subscribe first."""
+        # Without a subscriber to all records of a kind, request only the names that have one.
         for kind, to_all in self._subscribers.items():
             source.subscribe(kind, self._unread.append, () if to_all else self._named(kind) or ())
         for kind in (Executed, TimerExpired):

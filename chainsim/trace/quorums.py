@@ -19,8 +19,8 @@ Link = tuple[NodeId, NodeId]
 def voters(
     committee: Committee, out: Collection[NodeId], cut: frozenset[Link], *, gossip: bool
 ) -> list[NodeId]:
-    """The members that take part while those in ``out`` can't vote; none without a quorum, or
-    without a validator that can lead it."""
+    """Return the members that can take part in consensus while those in ``out`` can't vote. The
+    list is empty if they have no quorum, or no leader can reach them."""
     alive = [node for node in committee.ids if node not in out]
     members = taking_part(alive, cut, committee.quorum, committee.fault_model, gossip=gossip)
     is_led = can_be_led(members, committee.leaders, alive, cut, committee.quorum, gossip=gossip)
@@ -37,7 +37,7 @@ def can_be_led(
     gossip: bool,
 ) -> bool:
     """Whether one of the ``leaders`` can propose to a quorum of the ``members`` that take part.
-    A running leader that is heard may get blocks decided even if it hears too few votes itself."""
+    Such a leader need not be in ``members``: it suffices that its proposals arrive."""
     if any(leader in members for leader in leaders):
         return True
     if gossip:
@@ -81,8 +81,9 @@ def taking_part(
 
 
 def _deciding(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
-    """The validators that can vote for a block that some leader can get decided. That takes fewer
-    links than an exchange within a quorum, since only one validator has to collect the commits."""
+    """Return the validators that can vote for a block that gets decided, by playing through PBFT's
+    three phases for each leader. This can succeed although no quorum is fully linked, because only
+    one validator has to collect the commits."""
     if len(alive) < quorum:
         return []
     hears = {to: {sender for sender in alive if (sender, to) not in cut} for to in alive}
@@ -104,22 +105,22 @@ def disconnected(
     *,
     gossip: bool,
 ) -> dict[NodeId, Inability]:
-    """The reason for each running validator that the ``cut`` links keep from voting. If no quorum
-    is left, the group that comes closest to one is not listed."""
+    """Return why each running validator is kept from voting by the ``cut`` links. If no quorum is
+    left, the largest connected group counts as the network, and the others as cut off from it."""
     if not (cut and alive):
         return {}
     if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
         return {node: Inability.CUT_OFF for node in alive if node not in working}
     sides = sides_of(alive, cut, gossip=gossip)
     tied = [side for side in sides if len(side) == len(sides[0])]
-    # An isolated validator stays the one that is cut off, however many of the others stop.
+    # Among groups of equal size, prefer one that the cut itself doesn't isolate from the majority.
     isolated = outside(members, cut)
     largest, *rivals = [side for side in tied if not isolated.issuperset(side)] or tied
     apart = Inability.SPLIT if rivals else Inability.CUT_OFF
     reasons = {node: apart for node in alive if node not in largest}
     if len(largest) >= quorum:
         linked = _linked(largest, cut, quorum)
-        if fault_model == "crash" or len(linked) >= quorum:  # their links don't suffice either
+        if fault_model == "crash" or len(linked) >= quorum:  # no member is to blame, so list all
             linked = []
         reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
     return reasons
@@ -128,10 +129,10 @@ def disconnected(
 def _linked(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
     """The members of ``group`` that have working links to and from a quorum in it."""
     return [
-        one
-        for one in group
-        if sum((other, one) not in cut for other in group) >= quorum
-        and sum((one, other) not in cut for other in group) >= quorum
+        node
+        for node in group
+        if sum((other, node) not in cut for other in group) >= quorum
+        and sum((node, other) not in cut for other in group) >= quorum
     ]
 
 
@@ -147,13 +148,13 @@ def groups(
 ) -> tuple[tuple[NodeId, ...], ...]:
     """Splits the live nodes into groups joined by working links, those with most voters first."""
     left = dict.fromkeys(alive)
-    order = {id_: place for place, id_ in enumerate(left)}
+    order = {id_: index for index, id_ in enumerate(left)}
     components: list[tuple[NodeId, ...]] = []
     while left:
         group = [next(iter(left))]
         del left[group[0]]
-        for one in group:  # grows during the iteration
-            for other in [o for o in left if (one, o) not in cut and (o, one) not in cut]:
+        for node in group:  # grows during the iteration
+            for other in [o for o in left if (node, o) not in cut and (o, node) not in cut]:
                 del left[other]
                 group.append(other)
         components.append(tuple(sorted(group, key=order.__getitem__)))
@@ -179,12 +180,12 @@ def unbridged(cut: frozenset[Link], relays: Collection[NodeId]) -> frozenset[Lin
 
 
 def outside(nodes: Iterable[NodeId], cut: Iterable[Link]) -> set[NodeId]:
-    """The nodes that a cut separates from the majority: those that are cut off from every one of
-    the nodes that lose the fewest links."""
+    """Return the nodes that a cut separates from the majority. The majority is taken to be the
+    nodes that lose the fewest peers; a node is outside if all of these have lost it."""
     lost = {node: set[NodeId]() for node in nodes}
-    for one, other in cut:
-        if one in lost and other in lost:
-            lost[one].add(other)
-            lost[other].add(one)
+    for sender, receiver in cut:
+        if sender in lost and receiver in lost:
+            lost[sender].add(receiver)
+            lost[receiver].add(sender)
     fewest = min(map(len, lost.values()))
     return set.intersection(*(peers for peers in lost.values() if len(peers) == fewest))

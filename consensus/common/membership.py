@@ -42,7 +42,7 @@ ACROSS_EPOCHS: Final[tuple[type[Message], ...]] = (
 MESSAGES_PER_SLOT: Final = 3
 """Messages of one sender per slot and view: a proposal and two votes."""
 LATER_EPOCHS: Final = "epochs"
-"""The path of a FETCH-STATE that asks for the proof of the committees after its checkpoint."""
+"""A special ``path`` in FETCH-STATE, which asks for proof of later committees and not for state."""
 
 
 class Membership:
@@ -78,7 +78,8 @@ class Membership:
         self._coming = core.committee.successor(core.committee.epoch + 1, scheduled.members)
         for member in core.committee.members:
             if not self._coming.holds(member.id, member.public_key):
-                self.early.pop(member.id, None)  # a retired key must not use up the new key's room
+                # Messages under a retired key must not fill the buffer of the member's new key.
+                self.early.pop(member.id, None)
         core.boundary = scheduled.effective
         core.fill_waiting()
 
@@ -107,8 +108,8 @@ class Membership:
         self.newcomers.send_proof(old)
         core.epoch_entered()
         self.replay_early()
-        # If executed blocks have overtaken a state transfer, end it now: it keeps this replica from
-        # voting.
+        # A running state transfer keeps this replica from voting, and executed blocks may have made
+        # it needless, so review it now. (``quick_handover`` is off only to replay old releases.)
         if core.transferring and core.quick_handover:
             core.transfer.due = True
 
@@ -183,8 +184,8 @@ class Membership:
             kept[message.digest_bytes] = message
 
     def _presumed_next(self) -> Committee:
-        """The next committee for a replica that has not executed the change yet: the current
-        members, because a change leaves all others and their keys as they are."""
+        """Guess the next committee, for a replica that has not executed the change yet. The current
+        one serves, because members that a change doesn't affect keep their keys."""
         current = self.core.committee
         if self._unchanged.epoch != current.epoch + 1:
             self._unchanged = current.successor(current.epoch + 1, current.members)

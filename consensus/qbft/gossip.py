@@ -3,6 +3,9 @@
 With the option ``gossip``, each proposal and vote is relayed, so it also reaches validators whose
 link to its author is cut. Without the option ``late_commits``, a validator that has left a round
 ignores that round's COMMITs. If the round decides anyway, that validator is sent the block.
+
+The rules are numbered as in this package's README.md. A STATUS is a periodic report in which
+a validator lists, as bit masks, whose messages it has.
 """
 
 from __future__ import annotations
@@ -26,7 +29,7 @@ class Gossip:
         self._checkpoints: Final[dict[NodeId, Sequence]] = {}
         """The highest CHECKPOINT of each member that was relayed."""
         self._announced: Final[dict[NodeId, Sequence]] = {}
-        """The highest block that each member was sent because it had left the deciding round."""
+        """For each member, the highest block that ``announce_to`` has sent it."""
 
     def relay(self, message: Message) -> None:
         """Send a message that was just stored to all members except its author."""
@@ -49,6 +52,7 @@ class Gossip:
         if core.options.late_commits or not is_recent or sender == core.id:
             return
         seals = core.agreement.decisions.get(sequence)
+        # ``seals`` certifies the decision. A sender that hadn't left that round gets its COMMITs.
         if seals is not None and change.view <= seals.view:
             return
         if self._announced.get(sender, 0) < sequence and core.authentic(change):
@@ -69,21 +73,20 @@ class Gossip:
         core.checkpoints.on_checkpoint(message)
 
     def resend(self, before: Status, now: Status) -> None:
-        """Resend other members' messages that a peer at this height twice reported as missing."""
+        """Resend others' messages that a peer lacked in both of its last two STATUS messages."""
         core, current = self.core, self.core.agreement.current
-        # Each message that is stored here, with the masks from both STATUS that say if the peer has
-        # it.
-        held: list[tuple[Message, bytes, bytes]] = [
+        # Each stored message, with the masks (old, new) that say whether the peer has it.
+        stored: list[tuple[Message, bytes, bytes]] = [
             (change, before.view_changes, now.view_changes)
             for change in current.changes.values()
             if change.view >= now.view
         ]
         if before.view == now.view == core.view and before.slots and now.slots:
             old, new = before.slots[0], now.slots[0]
-            held += [(v, old.prepares, new.prepares) for v in current.prepares.votes.values()]
+            stored += [(v, old.prepares, new.prepares) for v in current.prepares.votes.values()]
             commits = current.commits[core.view].votes.values()
-            held += [(v, old.commits, new.commits) for v in commits]
-        for message, *masks in held:
+            stored += [(v, old.commits, new.commits) for v in commits]
+        for message, *masks in stored:
             position = core.committee.position(message.sender)
             has_it = position < 0 or any(in_mask(position, mask) for mask in masks)
             if not has_it and message.sender not in (core.id, now.sender):

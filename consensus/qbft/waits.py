@@ -1,6 +1,7 @@
 """Explains what a stalled QBFT replica is waiting for, for the report of a run that got stuck.
 
-An example is ``height 7, round 1: PREPAREs, with none yet from v1, v2 (rule 5)``.
+An example is ``height 7, round 1: PREPAREs, with none yet from v1, v2 (rule 5)``. The numbers refer
+to the rules in this package's README.md.
 """
 
 from __future__ import annotations
@@ -14,10 +15,11 @@ from consensus.types import NodeId
 
 
 def waits_for(core: Core) -> str:
-    """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
+    """Describe what the replica waits for. ``Idle`` and ``Halted`` are subclasses of ``str`` that
+    mark a replica which has nothing to do, or has stopped for good."""
     if core.halted:
         return Halted(f"nothing: halted, because {core.halted} (rule 15)")
-    missing = _state(core) or _height(core)
+    missing = _awaited_state(core) or _awaited_at_height(core)
     if core.muted:
         reason = f"no vote ever again, because {core.muted}"
         return f"{missing}; {reason}" if missing else Halted(f"nothing: {reason}")
@@ -26,15 +28,17 @@ def waits_for(core: Core) -> str:
     return missing or Idle("nothing: no open request is known here")
 
 
-def _state(core: Core) -> str:
+def _awaited_state(core: Core) -> str:
     target = core.transfer.target
     return "" if target is None else f"the state at {target.sequence}, which it fetches"
 
 
-def _height(core: Core) -> str:
+def _awaited_at_height(core: Core) -> str:
     """Describe what delays the current height; empty if there is nothing to decide."""
+    # ``passed`` is the highest height known to be decided; a crash may have lost its block.
     if core.executed < core.passed:
         return f"the blocks up to {core.passed}, which it had before"
+    # No height is open if the window is full or the epoch has ended; both need a checkpoint.
     if not core.is_open:
         end = core.checkpoints.next_boundary() if core.boundary is None else core.boundary
         return f"the stable checkpoint {end}"
@@ -61,4 +65,4 @@ def _requesters(core: Core) -> list[NodeId]:
 
 def _lacking(core: Core, ballot: Ballot[Any]) -> str:
     ids = core.committee.ids
-    return ", ".join(id_ for place, id_ in enumerate(ids) if place not in ballot.votes)
+    return ", ".join(id_ for index, id_ in enumerate(ids) if index not in ballot.votes)

@@ -3,8 +3,8 @@
 A series (a security) may limit the share held abroad, one investor's share and the number of
 investors, and may set a holding period. Fields that end in ``_e4`` are percentages times 10,000.
 
-The ledger refuses only transfers that worsen a figure, so a series can be above a limit, for
-example after the limit was lowered. The state doesn't say why. In that case only, the reasons are
+The ledger refuses only transfers that make an excess worse. So a series can be above a limit, for
+example after the limit was lowered. The state doesn't say why, so the reasons for an excess are
 found by replaying the series' postings (its changes of balances).
 """
 
@@ -45,7 +45,7 @@ ExcessReason = Literal[
 if allotments that counted towards the total have lapsed, or have not settled yet."""
 
 _MEASURED: Final = ("max_abroad_e4", "max_share_e4", "max_investors")
-"""The limits for which ``_Holdings`` has a figure. A series can't be above any other."""
+"""The limits that can be exceeded, and that ``_Holdings`` therefore measures."""
 _REASONS: Final[dict[str, ExcessReason]] = {
     "SERIES_RESTRICT": "lowered-limit",
     "FORCED_TRANSFER": "seizure",
@@ -183,8 +183,8 @@ def sale_dates(state: StateReader, investor: str, series: str, held: int) -> tup
     it may, earliest first. ``held`` is its total in all accounts; the rest of that is unlocked."""
     day = state.get(*kinds.DAY)
     today = state.genesis.first_business_day if day is None else day.date
-    # After a seizure or a buy-back, less may be held than was received. The latest periods then
-    # bind what is left.
+    # After a seizure or a buy-back, less may be held than was received. What is left counts as
+    # the most recently received, and so stays locked the longest.
     parts: list[Lockup] = []
     for end, received in reversed(running_lockups(state.get(kinds.LOCKS, investor, series), today)):
         if locked := min(received, held):
@@ -234,7 +234,7 @@ def _measured(
 def _reasons(
     final: _Holdings, genesis: Genesis, history: Iterable[Accepted]
 ) -> Mapping[str, Sequence[ExcessReason]]:
-    """For each limit, the events that have raised its excess since it was last kept."""
+    """For each limit, the events that have raised its excess since it was last complied with."""
     id_, holdings = final.series.id, _Holdings(final.series, final.owner_of)
     opening = first_state(genesis).values.get((kinds.SERIES, id_))
     holdings.limits = opening.rules.limits if opening else {}
@@ -259,7 +259,7 @@ def _reasons(
             continue
         is_buy_back = step.type == "OFFER_SETTLE" and changes.total() < 0
         for field in holdings.excesses() - before:
-            if field not in before:  # Sales have removed the excess of all earlier reasons.
+            if field not in before:  # The excess is new, so the earlier reasons no longer apply.
                 reasons[field].clear()
             reasons[field].append("buy-back" if is_buy_back else _REASONS[step.type])
     # A copy of the chain may lack blocks, and with them the true reason.

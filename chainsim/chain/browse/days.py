@@ -1,9 +1,9 @@
 """Gives the calendar date of a time in a run, for the screens that show a stored chain.
 
 There are two sources. The ledger's *business day* changes with each DAY_OPEN transaction, and is
-signed. The *planned* clock in ``summary.json`` is unsigned, and only a plan: a fault can delay the
-opening of a day. The plan adds what the ledger can't know: times of day, and the dates between or
-after business days. Times are microseconds since the start of the run.
+reliable because that is signed. The *planned* clock in ``summary.json`` says when each day should
+have begun, although a fault can delay its opening. Only the planned clock knows times of day, and
+dates between or after business days. Times are microseconds since the start of the run.
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ class Days:
         clock = self.clock
         # A deadline may lie after the end, when only the plan knows the day.
         signed = self._business_day(at_us) if at_us <= end_us else None
-        # ``is_real`` means that a day lasts 24 hours. With shorter days, the plan is used only
-        # where the ledger has no date, and not far beyond the end of the run.
+        # Always consult the planned clock if simulated days last 24 hours (``is_real``). If they
+        # are shortened, use it only where the ledger has no date, and not far beyond the run's end.
         is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
         planned = clock.date(at_us) if is_planned else None
         if signed and planned and planned > signed:

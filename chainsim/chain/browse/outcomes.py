@@ -6,8 +6,9 @@ validators' folders and the first releases have no such table.
 
 ``step_of(type)`` gives the *kind* of business that a type of receipt belongs to, and its *effect*
 on it, such as "opens" or "cancels". A *trade* is a delivery versus payment (DvP). An *order* is an
-investor's subscription to an offer, whereas an *official order* is an authority's, such as a
-freeze. The attribute ``receipt.order`` is the receipt's place in the order of execution.
+investor's subscription to an issuer's *offer*. A *ruling* is an authority's act, such as a freeze,
+and can cancel trades and orders. The attribute ``receipt.order`` is unrelated: it is the receipt's
+position in the sequence of execution.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Posting
 
 _OVERRULING: Final = tx.types_with("cancels trades")
-"""The types of transaction that can cancel others' trades: official orders and redemptions."""
+"""The types of transaction that can cancel others' trades: rulings and redemptions."""
 
 
 class Stage(NamedTuple):
@@ -42,7 +43,7 @@ class Stage(NamedTuple):
     receipt: ReceiptRow
     outcome: Outcome
     amount: tuple[int, str] | None = None
-    """The minor units and the asset that a bid was allotted, or that a bid or an order gave."""
+    """(minor units, asset): the securities allotted to a bid, or what a bid or order paid."""
     code: str = ""
     """The reason why an allotment lapsed."""
     detail: str = ""
@@ -81,7 +82,7 @@ class Outcomes:
 
     @cached_property
     def _overruling(self) -> list[ReceiptRow]:
-        """The redemptions and official orders that cancelled a trade or an order."""
+        """The redemptions and rulings that cancelled a trade or an order."""
         receipts = lookup.accepted(self._source.database, _OVERRULING)
         return [receipt for receipt in receipts if {"dvp", "offer"} & receipt.data.keys()]
 
@@ -121,17 +122,17 @@ class Outcomes:
 
     def allotment(self, stages: list[Stage]) -> tuple[int, str] | None:
         """The minor units and the series that a bid was allotted, or for which an order settled."""
-        own, end = stages[0].receipt, stages[-1].receipt
-        if step_of(own.type).kind != "order" or stages[-1].outcome != "settled":
+        first, end = stages[0].receipt, stages[-1].receipt
+        if step_of(first.type).kind != "order" or stages[-1].outcome != "settled":
             allotting = (
                 stage for stage in stages if step_of(stage.receipt.type).effect == "allots"
             )
             return next((stage.amount for stage in allotting), None)
-        if (place := (end.height, end.position)) not in self._fills:
+        if (key := (end.height, end.position)) not in self._fills:
             rows = lookup.postings(self._source.database, height=end.height, position=end.position)
             sales = settled_deals(end.type, end.data, [Posting(*row[2:]) for row in rows])
-            self._fills[place] = {sale.orderer: sale for sale in sales}
-        sale = self._fills[place][deals.orderer(own.body)]
+            self._fills[key] = {sale.orderer: sale for sale in sales}
+        sale = self._fills[key][deals.orderer(first.body)]
         return sale.quantity or 0, sale.asset
 
     def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
@@ -145,34 +146,32 @@ class Outcomes:
             yield Stage(last, ENDINGS.get(step_of(last.type).effect, "waiting"))
         if step_of(last.type).effect in ENDINGS or step_of(last.type).kind != "trade":
             return
-        # The trade has no end of its own, but an official order may have cancelled it.
-        for order in self._overruling:
-            if order.order > last.order and self._cancels(order, last):
-                yield Stage(order, "cancelled")
+        # No receipt of the trade has ended it, but a ruling may have cancelled it.
+        for ruling in self._overruling:
+            if ruling.order > last.order and self._cancels(ruling, last):
+                yield Stage(ruling, "cancelled")
                 return
 
-    def _cancels(self, order: ReceiptRow, step: ReceiptRow) -> bool:
-        """Whether an official order or a redemption cancelled the trade whose last step is
-        ``step``.
-
-        The stored receipt names only the last of the trades that it cancelled, so the others are
-        inferred.
-        """
-        named, trade = order.data.get("dvp"), self.opener(step).body
+    def _cancels(self, ruling: ReceiptRow, step: ReceiptRow) -> bool:
+        """Whether ``ruling``, which may also be a redemption, cancelled the trade whose latest
+        receipt is ``step``. Its stored receipt names only the last trade that it cancelled, so the
+        others are inferred."""
+        named, trade = ruling.data.get("dvp"), self.opener(step).body
         if named == deal_of(step)[1]:
             return True
         if named is None or not isinstance(trade, tx.DvpPropose):
             return False
         # A trade's assets are reserved once it has been accepted.
         is_reserved = isinstance(step.body, tx.DvpAccept)
-        if step_of(order.type).kind == "redemption":
-            return not is_reserved and order.data["series"] == trade.delivery.amount.asset
-        # An order cancels trades from the latest deadline down, and releases both of their legs.
+        if step_of(ruling.type).kind == "redemption":
+            return not is_reserved and ruling.data["series"] == trade.delivery.amount.asset
+        # A ruling cancels trades in descending order of deadline. So this trade was cancelled if it
+        # sorts above the named one, and the ruling's postings release both of its legs.
         last = next((receipt.body for receipt in self._deals["trade", named]), None)
         if not is_reserved or not isinstance(last, tx.DvpPropose):
             return False
         return (trade.deadline_us, trade.id) > (last.deadline_us, last.id) and all(
-            leg.amount.amount in _released(self._postings(order, leg.source, leg.amount.asset))
+            leg.amount.amount in _released(self._postings(ruling, leg.source, leg.amount.asset))
             for leg in (trade.delivery, trade.payment)
         )
 
@@ -217,8 +216,8 @@ class Outcomes:
             if isinstance(later.body, tx.OfferClose) and later.body.cancel:
                 unfilled = "cancelled"
             elif step_of(later.type).kind != "offer":
-                # An official order or a redemption may have withdrawn this order. It withdraws
-                # orders in the sequence of their offers' ids, and its receipt names the last.
+                # A ruling or a redemption may have withdrawn this order. It goes through the offers
+                # in ascending order of id, and its receipt names the last one that it reached.
                 is_reached = later.data.get("offer", "") >= deal_of(order)[1]
                 if (
                     later.order > order.order

@@ -1,8 +1,8 @@
 """Lays out the *programme* as tables: the issued tokens, the cap on issuance, and who holds what.
 
-It needs no stored chain, so the report and the test kit use it too. ``cut`` shortens a list to a
-limit, and returns the rest's length as well. In a ``Section``, a column whose name begins with ">"
-is right-aligned. An amount has a ``major`` form (as in dollars) and a ``minor`` one (cents).
+It needs no stored chain, so the report and the test kit use it too. ``cut(rows, limit)`` returns
+the first rows and the number omitted. In a ``Section``, a column whose name begins with ">" is
+right-aligned. An amount has a ``major`` form (as in dollars) and a ``minor`` one (cents).
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ from nodes.ledger.outcomes.custody import Custody
 
 
 def programme_screen(value: Programme, limit: int | None) -> Screen:
-    """The cap, the tokens, the exchanges and custody, without the value's notes."""
+    """Returns the screen of the cap, tokens, exchanges and the assets kept for investors."""
     tokens, omitted = cut(value.tokens, limit)
     columns = ("token", ">outstanding", ">of cap", ">holders", ">abroad", "turnover")
     remarks = [(remark,) for remark in _remarks(value)]
-    firms, further = cut(value.exchanges, limit)
+    firms, more_firms = cut(value.exchanges, limit)
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
         Section("", [(_cap(value),)]),
@@ -35,7 +35,7 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         *warning_sections(value.tokens),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
-        Section("Exchanges", licences, ("exchange", "licence", "name"), further),
+        Section("Exchanges", licences, ("exchange", "licence", "name"), more_firms),
     ]
     if any(firm.customers for firm in value.custody):
         sections.append(custody_section(value.custody, value.units, limit))
@@ -44,7 +44,8 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
 
 
 def warning_sections(tokens: Sequence[Token]) -> list[Section]:
-    """A sentence for each shortfall and halt, even of a token that a cut table leaves out."""
+    """Returns a warning for each token that is halted, or not fully backed by its vault. They are
+    separate from the table of tokens, which may be too long to show all rows."""
     rows: list[TableRow] = []
     for token in tokens:
         if shortfall := shortfall_text(token.backing, token.unit):

@@ -45,11 +45,11 @@ class Chain(GivesHints):
     @cached_property
     def blocks(self) -> values.Blocks:
         """All blocks, with the changes of leader between them."""
-        return self._drawn(self._one("", "block", values.Blocks))
+        return self._printable(self._one("", "block", values.Blocks))
 
     def block(self, name: int | str) -> values.Block:
         """The block with this height, or whose hash begins like this."""
-        return self._drawn(self._one(str(name), "block", values.Block))
+        return self._printable(self._one(str(name), "block", values.Block))
 
     def transaction(self, name: str) -> values.Transaction:
         """A transaction with its life, by ``SENDER#NUMBER``, hash prefix or reference."""
@@ -63,11 +63,11 @@ class Chain(GivesHints):
 
     def account(self, name: str) -> values.Account:
         """The statements of an account, or of a party given by its id or its full name."""
-        return self._drawn(self._one(name, "account", values.Account))
+        return self._printable(self._one(name, "account", values.Account))
 
     def holders(self, asset: str) -> values.Asset:
         """The terms, the supply and the holders of a currency or a series."""
-        return self._drawn(self._one(asset, "asset", values.Asset))
+        return self._printable(self._one(asset, "asset", values.Asset))
 
     def programme(self) -> Programme:
         """The use of the cap, each token's holders and turnover, licences and custody."""
@@ -79,7 +79,7 @@ class Chain(GivesHints):
                 )
             history = partial(stored_history, source.database)
             statements = stored_statements(source.database)
-            return self._drawn(programme_of(source.state, source.notes, history, statements))
+            return self._printable(programme_of(source.state, source.notes, history, statements))
 
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows for a name.
@@ -109,7 +109,7 @@ class Chain(GivesHints):
             found = replace(
                 found, notes=(*found.notes, f"This name is ambiguous; also see {names}.")
             )
-        return self._drawn(found)
+        return self._printable(found)
 
     def _one(self, name: str, kind: str, expected: type[F]) -> F:
         """Resolves a name to exactly one value of the ``expected`` type, or raises ``NotFound``."""
@@ -123,14 +123,14 @@ class Chain(GivesHints):
         transactions = []
         with self._source.reading():
             for transaction in self._lives.transactions(entries):
-                # A life reads only its own span of the trace. So it can mistake a validator's
-                # late entry into a view for the view's beginning; such events are dropped.
+                # Only a part of the trace is read for a life. If a view began before that part, a
+                # validator's late entry would look like a new view, so such events are dropped.
                 life = tuple(filterfalse(self._blocks.is_late_entry, transaction.life))
-                transactions.append(self._drawn(replace(transaction, life=life)))
+                transactions.append(self._printable(replace(transaction, life=life)))
         return transactions
 
-    def _drawn(self, value: S) -> S:
-        """Gives a value the function with which it prints itself."""
+    def _printable(self, value: S) -> S:
+        """Attaches the function with which a value prints itself, and returns the value."""
         value.draw_with(self._screen)
         return value
 

@@ -1,12 +1,12 @@
 """Turns the verified parts of a proof into a ``Fact``: what a transaction did, or who holds what.
 
-``checking.py`` has already verified the receipts and the entries of the ledger's state. A *deal* is
-a queued payment, a trade (``Instruction``) or a bid, whose status is in that state. A *line* is a
-sentence on what a transaction does; since a sender can write anything into a request, the *proven*
-line uses only names that the ledger has checked.
+A proof is a file with receipts and entries of the ledger's state at a checkpoint. ``checking.py``
+has already verified them, and this module interprets them. A *deal* is a queued payment, a trade
+(``Instruction``) or a bid. A *line* is a sentence on what a transaction does. A sender can write
+anything into a request, so the *proven* line uses only names that the ledger has checked.
 
-Owners and units come from the genesis or from the state. A proof carries exactly the entries that
-this module looks up, so requiring others would invalidate released proofs.
+A proof carries exactly the state entries that this module looks up. A new required lookup would
+therefore invalidate existing proofs, and must use ``optional`` instead.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class Unproven(Exception):
 
 
 class Executed(NamedTuple):
-    """A verified receipt with its request, which a system receipt lacks."""
+    """A verified receipt with its request; None if the ledger acted by itself."""
 
     receipt: Receipt
     request: Request | None
@@ -69,8 +69,9 @@ class Amount(msgspec.Struct, frozen=True):
     minor: int
     owner: str | None = None
     partitions: dict[str, int] = {}
+    """The balance's free, reserved, frozen and pledged parts."""
     is_frozen: bool = False
-    """Whether an order freezes the whole account or its owner, which no partition shows."""
+    """Whether the whole account or its owner is frozen. That leaves the parts unchanged."""
     is_barred: bool = False
 
 
@@ -86,11 +87,11 @@ class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
     code: str
     reason: str
     changes: tuple[Amount, ...]
-    """The net postings of its own receipt."""
+    """The net change of each balance in the transaction's own receipt."""
     deal: Payment | Instruction | BidEntry | None
     """The queued payment, trade or bid that it belongs to, as of the checkpoint."""
     ended_height: int | None
-    """The block in which the payment that it queued left the queue."""
+    """If the transaction queued a payment: the block in which that payment left the queue."""
     proven_line: str | None
     """``line`` without free text; None if it needs a name that is not proven."""
     proven_reason: str
@@ -135,7 +136,7 @@ def deal_key(executed: Executed) -> kinds.Key | None:
 
 
 def ends_payment(later: Receipt, queued: Executed) -> bool:
-    """Whether ``later`` takes the payment that ``queued`` entered out of the queue."""
+    """Whether receipt ``later`` removes from the queue the payment that ``queued`` put there."""
     if (
         queued.receipt.type not in _QUEUEING
         or deals.step_of(later.type).effect not in deals.ENDINGS
@@ -220,7 +221,7 @@ def read_fact(
 def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> Amount:
     subjects.add_account(account)
     subjects.add_asset(asset)
-    # Anyone can prove the absence of a key with any text in it.
+    # A proof of absence exists for any invented name, and would show that name with a zero balance.
     if account not in subjects.owners or asset not in subjects.assets:
         raise Unproven("it names an account or an asset that did not exist at its block")
     balance = lookup((kinds.BALANCE, account, asset)) or NO_BALANCE
@@ -247,12 +248,12 @@ def _transaction(
     receipts: Sequence[Executed], subjects: _ProvenSubjects, lookup: Lookup
 ) -> ProvenTransaction:
     """Describes the transaction of the first receipt; a later one may end its queued payment."""
-    own, *later = receipts
-    receipt, sent, key = own.receipt, _decoded(own), deal_key(own)
+    main, *later = receipts
+    receipt, sent, key = main.receipt, _decoded(main), deal_key(main)
     body = sent.body if sent else None
     if body is not None:
         subjects.add_body(body)
-    # Only the state can show that a payment still waits: a receipt of its end could be withheld.
+    # Take the status from the state, because a prover could omit the receipt that ended a deal.
     deal = lookup(key) if key else None
     if isinstance(deal, Instruction):
         for leg in deal.legs:
@@ -262,7 +263,7 @@ def _transaction(
         subjects.mention(deal.lot.source, deal.lot.target)
     elif isinstance(deal, BidEntry):
         subjects.mention(deal.securities_account)
-    end = next((other.receipt for other in later if ends_payment(other.receipt, own)), None)
+    end = next((other.receipt for other in later if ends_payment(other.receipt, main)), None)
     if receipt.type in _QUEUEING and deal and deal.status in deals.ENDED and end is None:
         raise Unproven("it lacks the receipt with which the payment left the queue")
     moved: Counter[tuple[str, str]] = Counter()
@@ -273,17 +274,17 @@ def _transaction(
     # Set the sender's free texts apart, and build the proven line from a body without them.
     free_text = dict(texts_of({field: getattr(body, field, "") for field in FREE_FIELDS}))
     bare = replace(body, **dict.fromkeys(free_text, "")) if body else None
-    proven_line = _proven_line(own, bare, subjects)
+    proven_line = _proven_line(main, bare, subjects)
     if sent and sent.reference:
         free_text["reference"] = sent.reference
     code = shown_code(receipt.code, receipt.detail)
     return ProvenTransaction(
-        id=f"{receipt.client}#{receipt.number}" if own.request else "",
+        id=f"{receipt.client}#{receipt.number}" if main.request else "",
         reference=sent.reference if sent and sent.reference else None,
         height=receipt.height,
         type=receipt.type,
         asset=subjects.asset_of(body),
-        line=_line(own, body, subjects),
+        line=_line(main, body, subjects),
         code=receipt.code,
         reason=refusal_line(receipt.code, receipt.detail, body, subjects),
         changes=tuple(Amount(*holding, delta) for holding, delta in moved.items() if delta),
@@ -295,25 +296,25 @@ def _transaction(
     )
 
 
-def _line(own: Executed, body: tx.Body | None, subjects: Subjects) -> str:
-    receipt = own.receipt
-    if own.request is None:
+def _line(main: Executed, body: tx.Body | None, subjects: Subjects) -> str:
+    receipt = main.receipt
+    if main.request is None:
         return system_line(receipt.type, dict(receipt.data), subjects)
     return transaction_line(receipt.client, body, subjects, is_accepted=receipt.code == OK)
 
 
-def _proven_line(own: Executed, body: tx.Body | None, subjects: _ProvenSubjects) -> str | None:
-    """The line of a receipt; None unless each text that its template takes is a proven name."""
-    receipt = own.receipt
+def _proven_line(main: Executed, body: tx.Body | None, subjects: _ProvenSubjects) -> str | None:
+    """Return the receipt's line, or None if it would contain a name that is not proven."""
+    receipt = main.receipt
     if receipt.code in UNAUTHENTICATED:
         return None
-    template = "" if own.request else SYSTEM_LINES.get(receipt.type, "")
-    if own.request and receipt.type in tx.BODIES:
+    template = "" if main.request else SYSTEM_LINES.get(receipt.type, "")
+    if main.request and receipt.type in tx.BODIES:
         template = tx.BODIES[receipt.type].LINE
     fields = asdict(body) if body else dict(receipt.data)
     used = {field: value for field, value in fields.items() if "{" + field in template}
     texts = list(texts_of({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))
     subjects.mention(*(text for field, text in texts if field in ACCOUNT_FIELDS))
     if all(subjects.can_name(*pair, is_accepted=receipt.code == OK) for pair in texts):
-        return _line(own, body, subjects)
+        return _line(main, body, subjects)
     return None

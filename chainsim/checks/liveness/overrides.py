@@ -1,17 +1,16 @@
 """Finds variants of PBFT and QBFT whose own ``handle`` discards or withholds a type of message.
 
-A *variant* is a user's subclass of a replica that chainsim ships. The invariants
-(``rules.Invariants``) assume that a replica's state holds what has arrived, and that what it
-records as sent has left. The shipped ``handle`` method ensures both; this part of the liveness
-check tests them for an overridden one. A validator has an *omission* in a type of message if
+A *variant* is a user's subclass of a built-in (*shipped*) replica. Other liveness rules inspect a
+replica's state, and assume that it received what arrived and really sent what it recorded as sent.
+An overridden ``handle`` can break both assumptions. A validator has an *omission* if
 
-- it discards an honest node's message that concerns its next step, or
+- it discards an honest node's message that it needs for its next step, or
 - the shipped code signs a message, and the override doesn't send it with a valid signature.
 
-Duplicates and stale, early or forged messages are no omissions. The protocols tolerate loss and
-delay, so any later message of that type that gets through clears an omission. One that has
-outlasted a grace period at the end of the run is a violation if it did harm (``omissions.py``).
-Otherwise the user only gets advice.
+Dropping duplicates and stale, early or forged messages is fine. The protocols tolerate loss and
+delay, so an omission is cleared when a later message of the same type gets through. If it is still
+open at the end of the run, and older than a grace period, ``omissions.py`` judges whether it did
+harm. If so, the check fails; otherwise the user only gets advice.
 
 Clients' requests are left out, because a variant may have its own rules for admitting them.
 """
@@ -73,13 +72,14 @@ class Overrides(Rules):
         ]
 
     def pending(self, end: RunEnd) -> Iterator[Pending]:
+        """Yield what the run must still wait for, before each open omission can be judged."""
         for omission in self._omissions.values():
             node, due_us = omission.finding.node, omission.finding.at_us + self._harm.grace_us
-            # STATUS messages never end, so a variant that batches them always has one put aside.
+            # STATUS is periodic. A variant that batches it always holds one back, so don't wait.
             is_routine = isinstance(omission.first, Status) and not omission.unanswered
             is_running = node in self._cluster.connectivity.running
             if is_running and not is_routine and self._last_us[node] <= due_us:
-                # An omission is judged at the validator's next event, at the latest a STATUS timer.
+                # Judging needs another event at the validator. Its STATUS timer guarantees one.
                 interval_us = self._context.parameters.status_interval_us
                 yield Pending(Awaited.MESSAGE, node, max(due_us, end.at_us) + interval_us)
 
@@ -107,6 +107,7 @@ class Overrides(Rules):
             return
         self._last_us[node] = record.at_us
         core = self._context.node_of(node).replica.core  # type: ignore[attr-defined]
+        # ``record.shipped`` has the events and effects of the shipped ``handle``, if it was called.
         if isinstance(event, Receive) and event.message.sender != node and not record.shipped:
             if record.effects:  # the override has its own code for this message
                 self._note_passed(node, TAKE, event.message)
@@ -119,11 +120,11 @@ class Overrides(Rules):
                 self._note_made(record, core, step, message)
         for message in filter(None, (_own_message(node, effect) for effect in record.effects)):
             unsent = self._unsent[node, message.TYPE]
-            # The shipped replica sends some messages unsigned, or under another key.
+            # Trust the shipped code's messages, though some are unsigned or under another key.
             if message in unsent or self._is_genuine(core, message):
                 self._note_passed(node, SEND, message)
                 unsent.clear()
-        # A crash loses what was put aside, and a validator that may not vote has no duties.
+        # A restart loses held-back messages, and a validator that may not vote has no duties.
         if isinstance(event, Boot) or not core.may.vote:
             self._omissions = {
                 key: omission for key, omission in self._omissions.items() if key[0] != node
@@ -149,6 +150,7 @@ class Overrides(Rules):
     def _note_omitted(
         self, record: VariantHandled, core: Core, duty: str, message: Message
     ) -> None:
+        """Open an omission for the message's type, unless one as recent has got through."""
         node, key = record.node, (record.node, duty, message.TYPE)
         if _position(message) <= self._passed[key]:  # it may be a duplicate
             return
@@ -177,6 +179,7 @@ class Overrides(Rules):
         if isinstance(message, Proposal | Vote):
             return is_next and view == core.view and core.active
         if isinstance(message, protocol.changes):
+            # A view change is needed if it is for a later view, or the current one hasn't begun.
             # Under QBFT, a round begins at once, and only its proposer awaits the ROUND-CHANGEs.
             is_open = view > core.view or (view == core.view and (is_leader or not core.active))
             return is_open and (is_next or not protocol.rounds)

@@ -1,9 +1,9 @@
-"""Tracks the range of time-outs that the protocol allows each validator (PBFT rule 20, QBFT rule
-10).
+"""Tracks the range of time-outs that the protocol allows each validator.
 
-A time-out doubles when it expires, and later falls back to a *floor*: the number of doublings that
-a block as slow as the last one needs. The trace doesn't show a validator's exact measurements, so
-the checks can only compute a lower and an upper limit.
+A time-out doubles when it expires (PBFT rule 20, QBFT rule 10). Once requests are served again, it
+falls back to a *floor*: the fewest doublings that leave time for a block as slow as the last one.
+The trace doesn't show exactly how long a validator measured that block to take, so the checks can
+only compute a lower and an upper limit.
 
 The deadlines of the liveness check use the upper limit, so waiting on a correct timer is never a
 violation, however long it has grown. ``timer_rules.py`` compares the real time-outs with both.
@@ -50,8 +50,8 @@ class TimeoutRange:
         self._history = [(-1, self._longest_us())]
         """(time, longest allowed time-out from then on), in order of time."""
         self._before_full: tuple[int, int] | None = None
-        """The values of ``high`` and ``len(_history)`` before a view was left because the window of
-        sequence numbers was full; None unless that has happened since the window last moved."""
+        """While the window of sequence numbers is full, no leader can propose, and time-outs double
+        in vain. This saves (``high``, ``len(_history)``) from before, for ``window_moved``."""
 
     def longest_at(self, at_us: int) -> int:
         """The longest time-out that the validator was allowed at that time."""
@@ -74,9 +74,12 @@ class TimeoutRange:
         """Note that the validator entered ``view``; its allowed time-outs don't change."""
 
     def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
-        """Update the allowed time-outs after a block decided in ``view``. ``time`` is None for a
-        fetched block. ``served`` means that all requests from before the last view change are
-        done."""
+        """Update the allowed time-outs after a block decided in ``view``.
+
+        ``time`` is None if the validator fetched the block, and so measured nothing. ``served``
+        says that all requests from before the last view change are done, so the time-out must fall
+        back.
+        """
         if time is not None:
             self.block = time
             self._low_floor = self._floor(max(0, time.took_us - time.error_us))
@@ -84,7 +87,8 @@ class TimeoutRange:
             self.low = min(self.low, self._low_floor)
         self.has_fallen_back = served
         if served and self._expiries:
-            # Earlier floors don't count: a request unknown to the trace may have waited then.
+            # Use the latest floor, even if an earlier one was lower. The validator may not have
+            # fallen back then, because of a waiting request that the trace doesn't show.
             self.high = min(self._expiries, self._high_floor)
             self._note(at_us)
 
@@ -96,8 +100,8 @@ class TimeoutRange:
     def window_moved(self, at_us: int) -> None:
         """Undo the doublings that a full window caused, now that it has room again.
 
-        The validator shortens its running timers too, so the doublings also leave the history: they
-        don't excuse a wait that began earlier.
+        The validator also shortens its running timers. So the history is capped too, or else the
+        check would allow a long time-out for a wait that began while the window was full.
         """
         if self._before_full is None:
             return
@@ -148,7 +152,7 @@ class RoundTimeoutRange(TimeoutRange):
         parameters = self._parameters
         if not self._conduct.adapts_timeout:
             self._first_us = 0
-        elif view < self.high:  # it left the deciding round too early, and keeps its time-out
+        elif view < self.high:  # it timed out of the round that decided, so it keeps the longer one
             self._first_us = self._longest_us()
         elif time is not None and time.took_us:
             needed_us = parameters.block_interval_us + STEPS * (time.took_us + time.error_us)

@@ -1,7 +1,7 @@
 """The *books*: the model of the market that the money checks keep, independently of the ledger.
 
-Balances and supplies follow the postings in the ledger's receipts. Everything else follows what the
-parties signed. ``audit.py`` and its rules update the books, transaction by transaction.
+Balances and supplies follow the *postings* (balance changes) in the ledger's receipts. Everything
+else is derived from the signed transactions. ``audit.py`` updates the books after each of them.
 
 A *series* is one bond, bill or commodity token. Each balance is split into ``PARTITIONS``. A
 *fixing* is one day's exchange rate or metal price. A trade is *live* until it settles, expires or
@@ -71,8 +71,7 @@ class Books:
         self.parties: Final = {party.id: party for party in genesis.parties}
         self.keys: Final = {party.public_key for party in genesis.parties}
         self.approved: Final[set[str]] = set()
-        """The hexadecimal digests of the successful transactions that carried approvals, which may
-        not be used again."""
+        """Hex digests of the successful co-signed transactions, to detect a replayed approval."""
         self.references: Final[dict[tuple[str, str], tuple[str, int, int]]] = {}
         """(sender, its own reference for a request) -> the first result: (code, height, index)."""
         self.leis: Final = {party.lei for party in genesis.parties}
@@ -81,7 +80,9 @@ class Books:
         self.old_numbering: Final[dict[tuple[str, bytes], Numbering]] = {}
         """The request numbers that each party used under a replaced key, by (party, key)."""
         self.regulated = genesis.regulations_commenced
+        """Whether the regulations are in force under which firms may apply for a licence."""
         self.barred: Final[set[str]] = set()
+        """The parties that an authority has barred from the market."""
         self.claims: Final[dict[tuple[str, str, str], list[Claim]]] = {}
         """The attestations about parties, such as of their identity, by (subject, topic, scope)."""
         self.windows: Final[dict[tuple[str, str], tuple[date, int]]] = {}
@@ -106,6 +107,7 @@ class Books:
         }
         """The metal prices and exchange rates, keyed by (metal or ``rate_name``, date)."""
         self.latest_fixing: Final = dict(sorted(self.fixings))
+        """The date of the latest fixing of each metal or rate."""
 
         self.accounts: Final = {account.id: account for account in genesis.accounts}
         self.accounts_of: Final = defaultdict[str, list[str]](list)
@@ -114,8 +116,10 @@ class Books:
         self.securities: Final = {series.id: Security(series) for series in genesis.series}
         self.isins: Final = {series.isin: series.id for series in genesis.series}
         self.record_days: Final = SortedList((date.min, id_) for id_ in self.securities)
-        """Sorted (day, series) pairs: the series has no record date before the end of that day."""
+        """(day, series) pairs, sorted by the earliest day that can be the series' next record date.
+        When a business day opens, only the series whose day has passed need to be examined."""
         self.asset_values: Final = {asset.id: asset.value for asset in genesis.assets}
+        """The value of each real asset that can back a sukuk; ``titles`` has their title deeds."""
         self.asset_currencies: Final = {
             asset.id: asset.currency or genesis.currency for asset in genesis.assets
         }
@@ -155,10 +159,12 @@ class Books:
         self.payment_ids: Final[set[str]] = set()
         self.payment_deadlines: Final[SortedList[tuple[int, str]]] = SortedList()
         self.lines: Final = Lines()
-        """The payment queue by payer. It and the alarms track what is worth retrying."""
+        """The payment queue of each payer. With the two ``Alarms``, it tells the audit which queued
+        payments and trades may have become able to settle, so that it needn't test them all."""
         self.payment_alarms: Final = Alarms()
         self.trade_alarms: Final = Alarms()
         self._places: Final = count(1)
+        """Numbers the payments and trades in the order in which they begin to wait."""
         self.entered: Final = Counter[str]()
         """By party: the number of payments and trades that it has ever queued or matched."""
         self.waiting: Final = Counter[str]()
@@ -173,7 +179,7 @@ class Books:
         """Party -> token -> the supply up to which the party may mint it."""
 
         self.collateral: Final[dict[str, tuple[int, int]]] = {}
-        """Series -> its value per 100 of face and its haircut in percent, both in 10^-4."""
+        """Series -> (its value per 100 of face, its haircut in percent), both scaled by 10,000."""
         self.debts: Final = Counter[tuple[str, str]]()
         """(bank, currency) -> the credit that the bank owes the central bank."""
         self.debt_changes: Final[list[DebtChange]] = []
@@ -185,10 +191,10 @@ class Books:
         """(account, series) -> the taxable discount at which the holding was issued."""
 
         self.cents: Final = defaultdict[tuple[str, str], Fraction](Fraction)
-        """(account, series) -> the holding's exact value in US cents at its issue. The sum counts
-        towards the cap on the issuance programme."""
+        """(account, series) -> the holding's exact value in US cents at its issue. The sum,
+        ``programme_cents``, is checked against the cap on all outstanding securities."""
         self.opening_cents = 0
-        """The US cents of the programme at the start, with each holding rounded up."""
+        """The initial value of that sum, with each holding rounded up."""
         self.roundings = 0
         """The rounding error, in US cents, allowed in the ledger's total of issued securities."""
         for balance in genesis.balances:
@@ -217,7 +223,7 @@ class Books:
 
     @cached_property
     def names(self) -> set[str]:
-        """The ids of all parties and accounts, without case. Few runs need them."""
+        """The ids of all parties and accounts, case-folded to detect look-alikes."""
         return {id_.casefold() for id_ in (*self.parties, *self.accounts)}
 
     def party(self, id_: str) -> Party:
@@ -257,7 +263,8 @@ class Books:
         return sum(terms.is_open(day, self.closed) for day in between)
 
     def fixing(self, metal: str = "") -> int:
-        """The latest metal price or exchange rate; raises ``Unknown`` if it is out of date."""
+        """Return the latest price of ``metal``, which may also be a currency's ``rate_name``.
+        Raises ``Unknown`` if it is out of date."""
         if metal == self.rate_name("USD"):
             return 10_000  # one dollar per dollar, scaled by 10,000
         latest = self.latest_fixing.get(metal, date.min)
@@ -299,7 +306,7 @@ class Books:
         return Fraction(1_000_000, rate_e4 * self.minor_per_unit(currency))
 
     def cum(self, series: Series, due: date) -> Cum:
-        """The first coupon that the buyer gets in a deal agreed now for settlement on ``due``."""
+        """Return the buyer's first coupon ("cum coupon") in a trade that settles on ``due``."""
         return Cum(terms.first_coupon(series, due, self.closed), self.rules.coupons_fixed_at_deal)
 
     def clock_us(self, time_us: int) -> int:
@@ -336,7 +343,7 @@ class Books:
         return (id_, "") in self.full_freezes or ("", owner) in self.full_freezes
 
     def paid_into(self, id_: str) -> str:
-        """The account that gets the free part of an account's coupons and redemptions."""
+        """Return the account that receives the unfrozen coupons and redemptions of ``id_``."""
         return id_ if (id_, "") in self.full_freezes else self.account(id_).cash_account or id_
 
     def describe_freeze(self, id_: str) -> str:
@@ -415,7 +422,7 @@ class Books:
             del orders[order]
 
     def take_census(self, security: Security) -> None:
-        """Count a series' owners from the balances if it has limits on holders."""
+        """Recount how much each owner holds of a series, if it has limits on its holders."""
         series, security.census = security.terms, None
         if has_limits(series.rules):
             security.census = Census(self.owner_of(series.issuer_account).country)
@@ -423,14 +430,15 @@ class Books:
                 security.census.add(self.owner_of(account), self.held(account, series.id))
 
     def running_periods(self, security: Security, owner: str) -> dict[date, int]:
-        """The amounts that an investor may not sell yet, keyed by the first day on which it may."""
+        """Return an investor's amounts that are still in their minimum holding period, keyed by the
+        first day on which each may be sold."""
         today = self.today or self.genesis.first_business_day
         periods = security.holding_periods.get(owner, {})
         return {end: amount for end, amount in periods.items() if today < end}
 
     def _follow_owner(self, security: Security, owner: Party, change: int) -> None:
-        """Book one receipt's net change to an owner's holding of a series with limits on
-        holders."""
+        """Update the census for a change in an owner's holding. If the series has a minimum holding
+        period, an investor's gain starts one."""
         assert security.census is not None
         security.census.add(owner, change)
         days = security.terms.rules.hold_days

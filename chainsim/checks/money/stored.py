@@ -1,10 +1,12 @@
-"""Compares a ledger's final state with the audit's own model (the *books*), for ``registers``.
+"""Compares a ledger's final state with the audit's independent model of it (the *books*).
 
-This finds facts that the ledger failed to record, even if no later transaction depended on them.
-The state is a mapping of *entries*, whose keys begin with their kind: ``("account",
-"bank-a/cash")``. ``FACTS`` reduces each stored value to the *facts* that decide later transactions.
-The ``_of_…`` functions yield the same keys and facts from the books; a false fact means "no such
-entry".
+This part of the check ``registers`` finds facts that the ledger failed to record, even if no later
+transaction depended on them. The state is a mapping of *entries*, whose keys begin with their kind,
+as in ``("account", "bank-a/cash")``.
+
+The two sides store data differently, so both are reduced to comparable *facts*. ``FACTS`` does so
+for the ledger's entries. The ``_expected_…`` functions yield (key, fact) from the books. A falsy
+fact means that the entry must not exist; hence expressions such as ``issued and (issued, ...)``.
 """
 
 from __future__ import annotations
@@ -107,7 +109,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "upcoming": attrgetter("record_date"),
     "window": attrgetter("start", "sent"),
 }
-"""For each kind of entry that is compared, the facts that its value holds."""
+"""For each kind of entry, a function that extracts the compared facts from the stored value."""
 
 EXEMPT: Final = {
     "balance": "The check conservation compares each partition with the postings.",
@@ -118,11 +120,12 @@ EXEMPT: Final = {
     "committee": "It only serves to verify evidence, which the consensus protocol defines.",
     "flagged": "It only refuses repeated evidence; authority judges whom a receipt flags.",
 }
-"""The kinds of entry that have no ``FACTS``, each with the reason."""
+"""The kinds of entry that are not compared here, each with the reason. ``conservation``,
+``entitlements`` and ``authority`` are the names of other checks."""
 
 
 def _base(offer: Any) -> int | None:
-    """The amount that a closed offer has fixed as 100 % for the limits on holders, or None."""
+    """The total against which a closed offer measures percentage limits on holders; else None."""
     return offer.base if offer.status == "CLOSED" and offer.base is not UNSET else None
 
 
@@ -131,10 +134,12 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
     stored = {key: FACTS[key[0]](value) for key, value in entries.items() if key[0] in FACTS}
     for key in [key for key in stored if key[0] == "asset"]:
         stored[key] = stored[key], entries[key].currency or books.genesis.currency
-    # To save memory, expected facts are compared one by one. ``wrong`` starts with every stored
-    # key, expecting None, and ends with the expected fact of each key that differs.
+    # The expected facts are streamed, to save memory. At first every stored key is presumed
+    # ``wrong``, with None as its expected fact. A matching fact then removes the key.
     wrong: dict[Key, object] = dict.fromkeys(stored)
-    for key, fact in chain(_of_parties(books), _of_securities(books, entries), _of_market(books)):
+    for key, fact in chain(
+        _expected_parties(books), _expected_securities(books, entries), _expected_market(books)
+    ):
         if fact:
             if stored.get(key) == fact:
                 wrong.pop(key, None)
@@ -151,7 +156,7 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
     yield from miscounted(books, counted)
 
 
-def _of_parties(books: Books) -> Iterator[tuple[Key, object]]:
+def _expected_parties(books: Books) -> Iterator[tuple[Key, object]]:
     for party in books.parties.values():
         yield ("party", party.id), party
         yield ("key", party.public_key.hex()), party.id
@@ -170,11 +175,12 @@ def _of_parties(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("frozen", "account" if id_ else "party", id_ or owner), sorted(orders)
 
 
-def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[Key, object]]:
+def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[Key, object]]:
     for id_, security in books.securities.items():
         yield ("series", id_), security.terms
         yield ("isin", security.terms.isin), security.terms.isin and id_
-        if coupon := entries.get(("upcoming", id_)):  # payments show whether its number is right
+        # The next coupon's number is taken on trust, since a wrong one would show in the payments.
+        if coupon := entries.get(("upcoming", id_)):
             yield ("upcoming", id_), terms.record_day(security.terms, coupon.number, books.closed)
         for number, due in security.coupons.items():
             yield ("coupon", id_, str(number)), due.declared and (due.last, due.is_over)
@@ -201,7 +207,7 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
     yield from ((("bar", serial), series) for serial, series in books.bars.items())
 
 
-def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
+def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield ("day",), books.today
     yield ("configuration",), books.members
     yield ("holidays",), tuple(sorted(books.closed.holidays.difference(books.genesis.holidays)))
@@ -226,8 +232,8 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("market-claims", id_), trade.claims
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
-        whole = offer.whole if offer.status == "CLOSED" else None
-        yield ("offer", id_), (offer.status, offer.demand, offer.served, whole)
+        base = offer.whole if offer.status == "CLOSED" else None
+        yield ("offer", id_), (offer.status, offer.demand, offer.served, base)
         yield ("live-offer", id_), offer.status != "SETTLED" and offer.security.terms.id
         yield from ((("placement", id_, at), astuple(order)) for at, order in offer.orders.items())
     for id_ in books.payment_ids:
@@ -247,15 +253,16 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
         )
         for kind, bids in (("bid-reference", auction.entries), ("commitment", auction.commitments)):
             yield from (((kind, id_, dealer, str(number)), True) for dealer, number in bids)
-        yield from _of_bids(id_, auction)
+        yield from _expected_bids(id_, auction)
 
 
-def _of_bids(id_: str, auction: Auction) -> Iterator[tuple[Key, object]]:
+def _expected_bids(id_: str, auction: Auction) -> Iterator[tuple[Key, object]]:
     entries = auction.entries.values()
     for entry in entries:
         signed = attrgetter(*_BID_FIELDS)(entry.bid)
         facts = (entry.dealer, entry.investor, entry.allotted, *signed)
         yield ("bid", id_, f"{entry.number:06d}"), facts
+    # A bid without ``worth`` names no price, and so is non-competitive.
     investors = Counter(entry.investor for entry in entries if entry.worth is None)
     for investor, count in investors.items():
         yield ("non-competitive", id_, investor), count

@@ -1,8 +1,8 @@
 """Caches the parts of a scene (the data of one dashboard frame) that are slow to compute.
 
-Each value ``_x`` is stored with a key ``_x_of`` that stands for its inputs, and is computed again
-when that key changes. Most keys include ``run.executions``, which grows whenever a rewind executes
-the run again from its start.
+Each value ``_x`` is stored with a key ``_x_key`` that stands for its inputs, and is computed again
+when that key changes. Most keys include ``run.executions``, which grows whenever the user rewinds
+and the run is executed again from its start.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ class Collector:
 
     def __init__(self) -> None:
         self._status = LedgerStatus()
-        self._status_of: tuple[int, int] = (-1, -1)
-        self._margin_of: tuple[object, ...] = ()
+        self._status_key: tuple[int, int] = (-1, -1)
+        self._margin_key: tuple[object, ...] = ()
         self._margin: Margin | None = None
         self._reading: Reading | None = None
         self._market: MarketReader | None = None
         self._fork: Fork | None = None
-        self._fork_of: tuple[int, ...] = ()
+        self._fork_key: tuple[int, ...] = ()
         self._faults: tuple[FaultLine, ...] = ()
-        self._faults_of: object = None
+        self._faults_key: object = None
         self._shortfalls: tuple[Shortfall, ...] = ()
-        self._shortfalls_of: object = None
+        self._shortfalls_key: object = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -49,7 +49,7 @@ class Collector:
         with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
         running = [id_ for id_ in with_byzantine if id_ not in unreliable_ids]
         key = (running, with_byzantine, cut, committee)
-        if self._margin is None or key != self._margin_of:
+        if self._margin is None or key != self._margin_key:
             measure = partial(
                 margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
             )
@@ -60,15 +60,15 @@ class Collector:
                 result = (
                     best if best.halted else msgspec.structs.replace(result, needs_byzantine=True)
                 )
-            self._margin, self._margin_of = result, key
+            self._margin, self._margin_key = result, key
         return self._margin
 
     def ledger_status(self, run: LiveRun) -> LedgerStatus:
         """The ledger's status, read again only after a new block or a re-execution."""
         key = (run.executions, run.model.height)
-        if key != self._status_of:
-            before = LedgerStatus() if key[0] != self._status_of[0] else self._status
-            self._status_of = key
+        if key != self._status_key:
+            before = LedgerStatus() if key[0] != self._status_key[0] else self._status
+            self._status_key = key
             self._status = ledger_status(run.ledger(), run.model.money.issued, before)
         return self._status
 
@@ -80,26 +80,27 @@ class Collector:
         forks = run.simulation.measurement.forks
         # Finding the culprits is slow, so a moving run is read only once per new block. A paused
         # one is also read again if another validator has executed a known block.
+        # ``model.executions`` counts the blocks that validators executed, not rewinds.
         executions = run.model.executions if is_idle else 0
         key = (run.executions, len(forks.tree.first_seen_us), executions)
-        if key != self._fork_of:
-            self._fork, self._fork_of = forks.fork(), key
+        if key != self._fork_key:
+            self._fork, self._fork_key = forks.fork(), key
         return self._fork
 
     def faults(self, run: LiveRun) -> tuple[FaultLine, ...]:
-        """The periods in which faults were active, as the run's summary would judge them now."""
+        """The periods in which faults were active, as the final summary would list them now."""
         if run.result is not None:
             return run.result.faults
-        # Judging reads all requests. So it is repeated only if a fault begins or ends, or if the
-        # run progresses during a fault that is "untested": no request has met it yet.
+        # This reads all requests, so it is repeated only if a fault begins or ends. An active fault
+        # that has affected no request yet ("untested") is also reassessed as the run progresses.
         ends_us = [line.until_us for line in run.model.history.faults]
         is_pending = any(line.untested and line.until_us is None for line in self._faults)
         progress = (run.model.height, run.lanes.oldest_open_us) if is_pending else None
         key = (run.executions, ends_us, progress)
-        if key != self._faults_of:
+        if key != self._faults_key:
             measurement = run.simulation.measurement
             self._faults = fault_periods(measurement.requests(run.now_us)) if ends_us else ()
-            self._faults_of = key
+            self._faults_key = key
         return self._faults
 
     def shortfalls(self, run: LiveRun) -> tuple[Shortfall, ...]:
@@ -107,24 +108,24 @@ class Collector:
         model, measurement = run.model, run.simulation.measurement
         # This reads the whole chain. So it is repeated only when `model.doubted` changes, the
         # height of the last vault statement that may begin or end a shortfall.
-        if model.doubted and self._shortfalls_of != (run.executions, model.doubted):
+        if model.doubted and self._shortfalls_key != (run.executions, model.doubted):
             blocks = map(measurement.forks.tree.chain.at, range(1, model.height + 1))
             chain = list(filter(None, blocks))
             rows, units = measurement.requests(run.now_us).rows, model.subjects.units.series
             self._shortfalls = shortfalls_of(chain, rows, units, run.scenario.expect.receipts) or ()
-            self._shortfalls_of = run.executions, model.doubted
+            self._shortfalls_key = run.executions, model.doubted
         return self._shortfalls if model.doubted else ()
 
     def market(self, run: LiveRun) -> MarketReader:
         """The reader of the market view's data."""
-        # A rewind or a switch of branch brings a new log of settlements, and so a new reader.
+        # Rewinding or following another side of a fork replaces the settlement log, and the reader.
         source = run.simulation.measurement.settlements, len(run.simulation.plan)
         if self._market is None or self._market.source != source:
             self._market = MarketReader(run)
         return self._market
 
     def reading(self, run: LiveRun, *, is_idle: bool, is_shown: bool) -> Reading:
-        """The run's figures, which are measured again only if the screen shows them."""
+        """The run's measured statistics, which are refreshed only if the screen shows them."""
         if self._reading is None:
             self._reading = Reading(run)
         elif is_shown:

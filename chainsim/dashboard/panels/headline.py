@@ -1,8 +1,8 @@
 """The dashboard's top line, and the notes of its market and consensus views.
 
 A *note* is a labelled sentence or list of figures, such as ``NOW  v0 leads view 0``. The notes
-stand below the *tiles*, the four boxes with the main figures. ``scene.mode`` is the state of the
-playback, one of the keys of ``MARKS``.
+stand below the *tiles*, the four boxes with the main figures. A ``Scene`` has the data of one
+frame, and ``scene.mode`` is the state of the playback, one of the keys of ``MARKS``.
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ LABEL: Final = 8
 MARKET_NOTE_ROWS: Final = 5
 """With more rows for notes than this, the market view shows the availability too."""
 MAIN_RATES: Final = ("main_offered_rate", "main_final_rate")
-"""The figures that give the offered and the final rate of the largest workload alone."""
+"""The names of two figures: the rates at which the largest workload is submitted and finalised."""
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "bad")}
 """(symbol, style) of each tone of a verdict."""
 TAB: Final = 40
 """Rows of figures begin at multiples of this column, and so stay in place as values change."""
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
-"""The symbol of each playback mode. "ahead" seeks forwards, and "again" executes for a rewind."""
+"""The symbol of each playback mode. "ahead" seeks forwards; "again" re-executes after a rewind."""
 
 
 def header(scene: Scene, width: int) -> Row:
@@ -57,9 +57,9 @@ def header(scene: Scene, width: int) -> Row:
         time += row(span(f"{total} s", "dim"))
     right = row(" ", *time, "  ", span(f" {MARKS[mode]} {state} ", "selected"), " ")
     name = row(span(f"  {'replay of ' if scene.recorded else ''}{info.scenario}", "strong"))
-    place = row(span("  block ", "dim"), f"{scene.model.height}")
-    place += row(span(info.say("  view "), "dim"), str(scene.view))
-    name = spread(name, (), min(length_of(name), max(12, width - length_of(place + right))))
+    progress = row(span("  block ", "dim"), f"{scene.model.height}")
+    progress += row(span(info.say("  view "), "dim"), str(scene.view))
+    name = spread(name, (), min(length_of(name), max(12, width - length_of(progress + right))))
 
     # The optional parts get the remaining space in this order. Each is shown whole or dropped,
     # except that the date may shrink to its weekday.
@@ -75,7 +75,7 @@ def header(scene: Scene, width: int) -> Row:
     }
     if info.is_short or not info.clock.is_real:  # the date matters only if days pass
         optional = {key: optional[key] for key in ("stop", "protocol", "seed")} | optional
-    space = width - length_of(name + place + right)
+    space = width - length_of(name + progress + right)
     for key, text in optional.items():
         weekday = [text[: len("  Mon")]] if key == "date" and not info.is_short else []
         optional[key] = fitting([text, *weekday, ""], max(0, space))
@@ -83,7 +83,7 @@ def header(scene: Scene, width: int) -> Row:
     before = span(optional["protocol"] + optional["seed"], "dim")
     after = span(optional["stop"] + optional["day"] + optional["end"], "dim")
     return spread(
-        row(*name, before, *place, after), row(span(optional["date"], "dim"), *right), width
+        row(*name, before, *progress, after), row(span(optional["date"], "dim"), *right), width
     )
 
 
@@ -91,11 +91,12 @@ def notes(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the sentences that the tiles have no room for, in at most ``height`` rows. Each is
     shown whole or not at all.
 
-    NOW says who leads, and what the next block waits for. CAUSE is the whole cause, if its line is
-    too short. CENSORED names the oldest request that Byzantine validators keep out of the ledger.
-    ATTACK says what each Byzantine validator has done, and FORGED counts the rejected forgeries.
-    EARLIER gives the value that has settled late, or later than planned. SERVICE, FINALITY, USERS,
-    LOAD and MARKET are the summary's figures so far.
+    - NOW: who leads, and what the next block waits for.
+    - CAUSE: the cause of the present state, if it is too long for its usual single line.
+    - CENSORED: the oldest request that Byzantine validators keep out of the ledger.
+    - ATTACK: what each Byzantine validator has done. FORGED counts the rejected forgeries.
+    - EARLIER: the value that has settled late, or later than planned.
+    - SERVICE, FINALITY, USERS, LOAD and MARKET: the summary's figures so far.
     """
     cause = next(causes(scene))
     parts = [_verdict(scene.verdict[:1], width), _money(scene, width)]
@@ -154,7 +155,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
             rows.append(())
             used = 0
         padded = min((length // TAB + 1) * TAB, max(length, width - used))
-        rows[-1] += _answer(label, "strong", text + " " * (padded - length))
+        rows[-1] += _note_row(label, "strong", text + " " * (padded - length))
         used += padded
     return rows
 
@@ -173,17 +174,17 @@ def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
     return ", ".join(words) or "-"
 
 
-def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
+def _note_row(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
     """One row of a note: the label, and the text beside it."""
     return row(span(f" {label:<{LABEL}}", style), " ", *spans)
 
 
 def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> list[Row]:
-    """Wraps a note's text beside its label; an empty text gives no rows. ``style`` is that of the
-    label, and ``ink`` that of the text."""
+    """Wraps a note's text beside its label; an empty text gives no rows. ``style`` colours the
+    label, and ``ink`` the text."""
     rows = []
     for line in wrapped(text, width - LABEL - 2, len(text)):
-        rows.append(_answer(label, style if label else "", span(line, ink)))
+        rows.append(_note_row(label, style if label else "", span(line, ink)))
         label = ""
     return rows
 
@@ -208,7 +209,8 @@ def _money(scene: Scene, width: int) -> list[Row]:
 
 
 def _harm(scene: Scene) -> str:
-    """Describes the money that waits now or has failed, and else any lasting change of balances."""
+    """Describes the money that waits or has failed; failing that, overnight credit or changed
+    balances."""
     market, changes = scene.market, scene.reading.changes
     if scene.mode != "OVER":
         return market_wording.harm(market) or credit_wording.overnight(market.money)
@@ -233,7 +235,7 @@ def _service(scene: Scene, width: int) -> Row:
     """The note on availability: any impairment, and the figures."""
     service = scene.service
     if not service.periods:
-        return _answer("SERVICE", "calm", "starting")
+        return _note_row("SERVICE", "calm", "starting")
     now, figures = service.periods[-1], scene.figures[SERVICE]
     space = width - LABEL - 2
     # Lead with the present state unless it is normal, in short form if space is tight.
@@ -246,4 +248,4 @@ def _service(scene: Scene, width: int) -> Row:
         state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
     words = f"{state}{_listed(scene, figures, space - len(state))}"
     style = "bad" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
-    return _answer("SERVICE", style, words)
+    return _note_row("SERVICE", style, words)

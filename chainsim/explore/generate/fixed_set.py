@@ -1,8 +1,8 @@
-"""Tells whether a protocol follows changes of the validator set and serves observers.
+"""Tells whether a protocol's validator set is fixed, or can change during a run.
 
-A search draws membership changes and observers only for such a protocol. A user's protocol need not
-declare this. It is then inferred from whether its replica has ``states_since``, the method that
-proves past validator sets to other nodes.
+A random search adds membership changes and observers (nodes without a vote) only if it can change.
+A user's protocol need not declare this. It is then inferred from whether its replica has
+``states_since``, the method that proves past validator sets to other nodes.
 """
 
 from __future__ import annotations
@@ -24,8 +24,7 @@ from scenarios.support.keys import Keys
 DEPTH: Final = 5
 """The maximum number of references that are followed from a wrapper to the replica inside it."""
 OUTSIDE: Final = (type, ModuleType, FunctionType, Environment, Validator)
-"""The types of object whose references are not followed, because they lead away from the
-replica."""
+"""Types whose references are not followed, because they can't lead to a wrapped replica."""
 
 _inferred: Final[dict[str, bool]] = {}
 """Caches the inferred answer of ``has_fixed_set`` by the protocol's name."""
@@ -34,6 +33,7 @@ _inferred: Final[dict[str, bool]] = {}
 def has_fixed_set(base: Scenario) -> bool:
     """Whether the scenario's protocol supports neither membership changes nor observers."""
     protocol, name = declared(base), base.consensus.protocol
+    # Of the built-in protocols, only the opaque ones (whose messages checks can't read) are fixed.
     if protocol.opaque or name in PROTOCOLS:
         return protocol.opaque
     if protocol.membership is not None:
@@ -44,13 +44,13 @@ def has_fixed_set(base: Scenario) -> bool:
 
 
 def _proves_committees(base: Scenario) -> bool:
-    """Whether a replica, or one that it wraps, has ``states_since``. A factory may be any callable,
-    so only an instance can tell."""
+    """Whether a replica, or one that it wraps, has ``states_since``. The user may supply a factory
+    function instead of a class, so a replica is built and inspected."""
     keys, id_ = Keys(base.seed, "fast"), base.validators[0].id
     spec = chain_spec(base, make_genesis(base, keys), keys.scheme.verifier())
     try:
         level: list[object] = [Guard().call(Validator, id_, spec, (keys.validator(id_),)).replica]
-    except Exception:  # the runs report the error of the user's constructor
+    except Exception:  # the user's constructor failed; the first real run will report that
         return True
     if hasattr(level[0], "states_since"):
         return True

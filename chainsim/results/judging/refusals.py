@@ -3,12 +3,12 @@
 A refusal is expected if:
 
 - the scenario names its code, in a step's ``expect_code`` or in ``[[expect.receipts]]``;
-- it bounds the metric ``transactions_failed``, and doesn't demand that refusals be named; or
-- another attempt completed the same task (a payout to only some accounts doesn't).
+- the scenario sets a bound on ``transactions_failed``, and ``expect.refusals`` isn't "named"; or
+- the transaction was one of several attempts at a *task*, and another attempt completed it.
 
-All others are reported. They fail the run if ``expect.refusals`` is "named", or if the workload is
-a procedure whose steps must all succeed, such as an auction. But a bid or order that a fault made
-miss the close is a result of the run, and no mistake in the procedure.
+All others are reported. They also fail the run if ``expect.refusals`` is "named", or if all steps
+of their workload must succeed, as in an auction. The exception is a bid or order that missed the
+close because of a fault: that is a result of the run, and no mistake in the scenario.
 """
 
 from __future__ import annotations
@@ -42,16 +42,17 @@ def refused_steps(
     receipts: Iterable[Receipt],
     requests: Requests | None = None,
 ) -> Iterator[ExpectationLine]:
-    """Report rows for unexpectedly refused transactions, one per workload, type and code."""
+    """Yield a line for each group of unexpected refusals with the same workload, type and code.
+    ``submissions`` has each planned transaction with its sender's request number."""
     expect = scenario.expect
     is_counted = any(metric.name == "transactions_failed" for metric in expect.metric)
     if expect.refusals == "ignore" or (is_counted and expect.refusals == "report"):
         return
     refused: dict[tuple[str, int], Receipt] = {}
     partial: set[tuple[str, int]] = set()
-    has_bar = False
+    was_barred = False
     for result in receipts:
-        has_bar |= (result.type, result.code) == ("PARTY_BAR", OK)
+        was_barred |= (result.type, result.code) == ("PARTY_BAR", OK)
         if result.number and result.code != OK:
             refused[result.client, result.number] = result
         elif _is_partial(result):
@@ -67,6 +68,7 @@ def refused_steps(
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code or submission.verb:
             continue
+        # A task that paid only some accounts is incomplete, but explains a refusal as a duplicate.
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue
         if not _named(expect, receipt):
@@ -77,18 +79,18 @@ def refused_steps(
     for (index, type_name, _), (first, refusals) in groups.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
-        if kind == "market":  # its near misses are meant to be refused
+        if kind == "market":  # this fuzzer sends invalid transactions on purpose
             continue
         name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
-        is_result = kind in ATTEMPTS or all(
-            (refused_one.client, refused_one.number) in missed for refused_one in refusals
+        is_legitimate = kind in ATTEMPTS or all(
+            (item.client, item.number) in missed for item in refusals
         )
-        ok = expect.refusals == "report" and is_result
+        ok = expect.refusals == "report" and is_legitimate
         reference = ""
         if isinstance(workload, Log) and first.row is not None:
             reference = workload.rows[first.row].reference
         detail = details.readable(refusals[0].detail, first)
-        if has_bar and refusals[0].code == E_UNVERIFIED:
+        if was_barred and refusals[0].code == E_UNVERIFIED:
             detail = refusal(E_UNVERIFIED)  # the receipt calls a barred party "not verified"
         got = _reason(refusals, reference, detail)
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
@@ -106,6 +108,7 @@ def _missed_closes(requests: Requests) -> set[tuple[str, int]]:
 
 def _is_partial(receipt: Receipt) -> bool:
     """Whether a successful payout covered only some accounts, leaving the rest for later."""
+    # The ledger notes "days_late" only in the receipt that completes a payout.
     return receipt.type in ("COUPON_PAY", "REDEEM") and "days_late" not in dict(receipt.data)
 
 

@@ -30,8 +30,8 @@ from scenarios.workload.trades import Trades
 def new_steps(setup: Setup) -> Iterator[DispatchStep]:
     """Yields a step for each planned transaction, in their order.
 
-    The later steps of a random trade know its proposal, so that they can be left out if the ledger
-    refuses it. Release 0.13.0 sent them anyway.
+    In a random trade, the acceptance and the settlement are linked to the proposal, so that they
+    are skipped if the ledger refuses it. Replays of release 0.13.0 send them anyway, as it did.
     """
     client_of = cache(setup.nodes.client_of)  # so that a client's steps share one string
     workloads = enumerate(setup.scenario.workload)
@@ -50,14 +50,14 @@ def new_steps(setup: Setup) -> Iterator[DispatchStep]:
 
 
 def new_dispatcher(setup: Setup, context: CheckContext, *, has_nodes: bool = True) -> Dispatcher:
-    """Creates the dispatcher for the steps of ``new_steps``. ``Permissions`` explains
-    ``has_nodes``."""
+    """Creates the dispatcher for the steps of ``new_steps``. ``has_nodes`` is False if the market
+    is simulated without validators, as in a stress test's estimates."""
     quorum = setup.scenario.consensus.quorum
     permissions = Permissions(Register.of(setup.genesis), has_nodes=has_nodes, quorum=quorum)
     if has_nodes and not any(setup.places):
         return Dispatcher(setup.world.settings, setup.genesis, permissions=permissions)
     parties = {step.party for step, place in zip(setup.plan, setup.places, strict=True) if place}
-    # A step with a cut-off time also waits for steps that have no place in the order.
+    # A step with a cut-off time can wait for any party's steps, even those without a ``place``.
     if any(step.cut_off_us for step in setup.plan):
         parties = {step.party for step in setup.plan}
     return Dispatcher(
@@ -76,7 +76,7 @@ def schedule_plan(setup: Setup) -> None:
     world, plan = setup.world, setup.plan
 
     def on_offered(record: Offered) -> None:
-        # The fault scheduler must know which request carries out a fault's own transaction.
+        # Some faults send a transaction, such as a change of validators, and must track its result.
         if record.step is not UNSET and (item := plan[record.step]).fault is not None:
             world.faults.order(item.fault, item.party, record.ticket)
 
@@ -90,13 +90,14 @@ def connect_dispatcher(
     setup: Setup, context: CheckContext, recorder: Recorder, add_user: Callable[[NodeId], None]
 ) -> None:
     """Lets the dispatcher start nodes that join later, and follow the ledger. If any step waits for
-    others, it also follows which clients can be served. ``add_user`` is as in ``Joining``."""
+    others, it also follows which clients can be served. ``add_user`` is called with each client
+    that joins, so that its downtime is measured."""
     world = setup.world
     world.dispatch.on_due = Joining(setup, context, add_user).on_due
     world.dispatch.on_access = setup.nodes.set_access
     if not setup.FOLLOWS_PLAN:
         return
-    # With real processes, only the run's ``recorder`` gets all records, not the world's.
+    # Subscribe to ``recorder``: with real processes, the world's own recorder misses some records.
     if any(setup.places):
         availability = context.availability(world.faults.fault)
         world.dispatch.keep_order(

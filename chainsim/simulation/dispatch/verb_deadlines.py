@@ -1,15 +1,16 @@
-"""Ends the waits of a *verb*, a scenario's action such as a sale, 24 hours after its planned time.
+"""Enforces the 24-hour deadline of *verbs*: a scenario's actions, such as a sale.
 
-The verb is then *overdue*, and stops waiting for other verbs. If it still lacks a step
-(transaction) of an unresponsive party, it is given up with E_DEADLINE, unless it is *binding*: too
-far along to be undone.
+A verb consists of several transactions (*steps*). 24 hours after its planned time it is *overdue*,
+and stops waiting for other verbs. If it then waits for an unresponsive (*absent*) party, it is
+given up with E_DEADLINE, or with the ledger's code if that had refused the sale. There are two
+exceptions:
 
-A client can't recall what it has been given. So a verb is not given up while it has a step under
-way that could not be undone; it goes on when that step has its result.
+- The verb is *binding*: so many of its steps have succeeded that it can't be undone.
+- A step with a lasting effect is already with its client, which can't recall it. The verb then
+  waits for that step's result.
 
-A sale that the ledger had refused fails with the code of that refusal. A revoked licence or a
-maturity can make a sale or an issue fail before its deadline. A verb that has failed changes no
-holding, party or licence later, although a vault's attestation or a price may still arrive.
+So a failed verb never changes a holding, party or licence afterwards. Only a harmless step, such as
+a vault's attestation or a price, may still reach the ledger.
 """
 
 from __future__ import annotations
@@ -69,20 +70,23 @@ class VerbDeadlines:
     def _on_deadline(self, now_us: int, run: VerbRun) -> None:
         run.is_overdue = True
         step = _abandonable_step(run)
-        # For a step without an order, only the deadline itself shows that a party is absent.
-        if step and (step.place is None or self._lacks_absent_party(step)):
+        # A step without a ``place`` isn't ordered against other steps, and nothing tracks whether
+        # its party is absent. The missed deadline is taken as the evidence.
+        if step and (step.place is None or self._awaits_absent_party(step)):
             self._progress.give_up(now_us, run, E_DEADLINE)
         self._holds.review(now_us, run.steps)
 
     def enforce(self, now_us: int, run: VerbRun) -> None:
-        """Give a verb up if it is overdue, and lacks an absent party."""
+        """Give a verb up if it is overdue, and waits for an absent party."""
         if not run.is_overdue:
             return
         step = _abandonable_step(run)
-        if step and self._lacks_absent_party(step):
+        if step and self._awaits_absent_party(step):
             self._progress.give_up(now_us, run, E_DEADLINE)
 
-    def _lacks_absent_party(self, step: DispatchStep) -> bool:
+    def _awaits_absent_party(self, step: DispatchStep) -> bool:
+        """Whether a step is stuck because of an absent party."""
+        # A "move" is an investor's change of custodian, which later steps must not overtake.
         if step.state == "held" and self._moves.delayed_move_before(step):
             return True
         if step.place is None:
@@ -97,7 +101,7 @@ def _abandonable_step(run: VerbRun) -> DispatchStep | None:
     step = run.current
     if run.failure or step is None or run.succeeded >= run.verb.binding:
         return None
-    # The steps of a deal expire or are cleaned up. An attestation or a price only states a fact.
+    # Registrations and moves have lasting effects. A trade's steps expire or are cancelled later.
     is_lasting = step.plan.type in REGISTERED_TYPES or step.plan.is_move
     if is_lasting and step.state == "sent":
         return None

@@ -1,8 +1,13 @@
-"""Keeps the planned transactions (steps) that wait, and lists those for ``dispatcher`` to examine.
+"""Keeps the planned transactions (*steps*) that are due, but that ``dispatcher`` can't send yet.
 
-A *held* step waits for its turn. A *parked* step was refused, and waits for another step that may
-remove the cause. A *deferred* step depends on an unresponsive (absent) client, so later steps go on
-without it.
+Steps that depend on each other stand in ordered queues, and are sent in their planned order.
+
+- A *held* step waits for earlier steps.
+- A *deferred* step depends on an unresponsive (*absent*) client, so later steps may overtake it.
+- A *parked* step was refused by the ledger, for example because the payment that funds it was
+  deferred. It is sent again when the cause may be gone.
+
+Whenever a change may have unblocked a step, that step is added to ``unexamined``.
 """
 
 from __future__ import annotations
@@ -33,18 +38,20 @@ class Waiting:
         self.held = 0
         """The number of steps that are due, and wait to be sent."""
         self.closings: Final[dict[DispatchStep, Closing]] = {}
-        """The closes of auctions and offers that are held."""
+        """The held steps that close an auction or offer; each waits for the outstanding bids."""
         self.unexamined: Final[deque[DispatchStep]] = deque()
         """The waiting steps whose prerequisites have changed, and that may now be sendable."""
         self.is_disturbed = False
-        """Whether a fault may have delayed a step. Until then, a lack of funds is final."""
+        """Whether a fault may have delayed a step. Before that, a refusal for lack of funds can't
+        be due to a fault, so the step is not parked and retried."""
 
     def hold(self, step: DispatchStep) -> None:
         """Hold a step until an examination finds that it may be sent."""
         step.state = "held"
         self.held += 1
         self.unexamined.append(step)
-        if step.plan.type in CLOSES and step.plan.verb is None:  # a verb waits for its one order
+        # If a scenario's action (a verb) planned the close, it already waits for its only order.
+        if step.plan.type in CLOSES and step.plan.verb is None:
             self.closings[step] = Closing(step, self._senders)
 
     def release(self, step: DispatchStep) -> None:
@@ -53,12 +60,11 @@ class Waiting:
         self.closings.pop(step, None)
 
     def review_closings(self) -> None:
-        """Examine the held closes again. They depend on bids and probes, which no queue shows."""
+        """Examine the held closes again. The queues don't show when their bids have arrived."""
         self.unexamined.extend(self.closings)
 
     def park(self, now_us: int, step: DispatchStep, remedy: DispatchStep | None) -> None:
-        """Take a refused step out of the queues until the step ``remedy``, or new money, helps
-        it."""
+        """Take a refused step out of the queues, until ``remedy`` succeeds or money arrives."""
         step.state = "parked"
         absent = step.last_absent
         if remedy:

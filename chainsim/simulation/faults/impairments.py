@@ -1,10 +1,11 @@
 """Summarises which nodes and links the active faults impair, for the liveness checks.
 
-No progress is required of an impaired CPU, disk or link. A fault impairs no link until it has
-affected a message. A link that is only slower, or loses up to half of its messages, isn't impaired;
-the record gives the worst such latency and loss.
+The checks require no progress of an impaired CPU, disk or link. A link counts as impaired only once
+its fault has affected a message. A link that is merely slower, or loses at most half of its
+messages, isn't impaired; the summary gives the worst such latency and loss instead.
 
-A ``Window`` is one active period of a fault. A link is a pair of host numbers, (sender, receiver).
+A ``Window`` is one active period of a fault, and a ``LinkRule`` its effect on one link. A link is a
+pair of host numbers, (sender, receiver). A rule's ``mangler`` acts only on selected messages.
 """
 
 from __future__ import annotations
@@ -34,8 +35,9 @@ _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
 def hindered(
     now_us: int, world: Cluster, active: Iterable[Window], occupied: Iterable[SimHost] = ()
 ) -> Hindered:
-    """The record of nodes and links that the ``active`` faults impair. ``occupied`` hosts still
-    count, because they are finishing work that began while they were slow."""
+    """Return the record of what the ``active`` faults impair. ``occupied`` are hosts whose fault
+    has ended, but that are still finishing slow work; they count as impaired too."""
+    # These variables become the fields of ``Hindered``, which documents each of them.
     machines: dict[str, None] = dict.fromkeys(host.id for host in occupied)
     impaired: dict[tuple[int, int], tuple[str, ...] | None] = {}  # message types; None means all
     cut: dict[tuple[int, int], None] = {}
@@ -49,17 +51,19 @@ def hindered(
     latency_us = shared_us = 0
     shared: set[tuple[int, int]] = set()
     for window in active:
-        selected = {host.instance for host in window.present if host.kind == "client"}
+        # The clients that this fault targets, and the links on which it harms their messages.
+        clients = {host.instance for host in window.present if host.kind == "client"}
         for client, link, rule in _client_links(world, window):
             if _filters_all(rule):
                 filtered.append(link)
-            if client in selected:
+            if client in clients:
                 degraded.append(link)
-        if window.links and selected:
+        if window.links and clients:
             by_fault[window.planned.index] = [entry[:2] for entry in window.links]
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
                 machines.update((host.id, None) for host in window.hit(primitive.nodes))
+        # Each entry of ``window.links`` is (sender, receiver, rule).
         for rule, entries in groupby(window.links or (), itemgetter(2)):
             links = [entry[:2] for entry in entries]
             chance = max(rule.loss, rule.corrupt)
@@ -67,8 +71,9 @@ def hindered(
             if carries_nothing(rule) or rule.flapping or _filters_all(rule):
                 losses.append((window.planned.index, types, links))
             if carries_nothing(rule):
+                # An ordered connection needs both directions, so a cut in one stops the other too.
                 if world.network.ORDERED:
-                    losses.append((window.planned.index, (), [(to, of) for of, to in links]))
+                    losses.append((window.planned.index, (), [(b, a) for a, b in links]))
                 for source, target in links:
                     cut[source, target] = None
                     if world.network.ORDERED:
@@ -81,7 +86,7 @@ def hindered(
                 dropped.append((rule.mangler.action.types, links))
             if rule.flapping:
                 flapping.setdefault(rule.flapping, []).extend(links)
-            if not window.touched.counts:
+            if not window.touched.counts:  # the fault has affected no message yet
                 continue
             if world.network.ORDERED and rule.holds_until_end:
                 types = ()  # messages of all types wait behind a held one
@@ -92,7 +97,7 @@ def hindered(
                     impaired[link] = (*known, *types) if types and known is not None else None
                     continue
                 latency_us = max(latency_us, rule_us)
-                if selected.isdisjoint(link):
+                if clients.isdisjoint(link):
                     shared_us = max(shared_us, rule_us)
                     shared.add(link)
                 if chance:
@@ -148,6 +153,7 @@ def _client_links(
         loses = rule.cut or rule.gate or rule.loss or rule.corrupt
         if not (loses or rule.clog or _impairs(rule) or _latency_us(rule)):
             continue
+        # A client is at end 0 of the link for its requests, and at end 1 for its replies.
         ends = [end for end, kind in enumerate(_CLIENT_MESSAGES) if _acts_on(rule, kind)]
         for link in (entry[:2] for entry in entries):
             yield from (

@@ -1,8 +1,9 @@
-"""Tracks faults that act through ledger requests: membership, key and licence changes.
+"""Tracks the faults that work by sending a transaction: membership, key and licence changes.
 
-Such a fault has had its effect when the ledger has executed its request. A change of the committee
-must also be in force (PBFT rule 27). The effect, or the reason why there was none, is noted in the
-``touched`` of the fault's ``Window``, its active period.
+A run reports for each fault whether it had any effect. Such a fault has one when the ledger accepts
+its transaction. A change of the validator set must also come into force, which happens some blocks
+later. The effect, or the reason why there was none, is noted in ``Window.touched``. A ``Planned``
+is a fault of the scenario, and a ``Window`` is one of its active periods.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ class Orders:
         self._open: dict[tuple[str, int], Planned] = {}
         """The faults whose ledger requests have not been executed, by party and request number."""
         self._executed: list[tuple[Sequence, Window]] = []
-        """Changes of the committee that aren't in force yet, by height."""
+        """(height, window) of each executed change of validators that isn't in force yet."""
 
     def add(self, party: str, number: int, planned: Planned) -> None:
         """Register the request that a fault submitted, replacing its earlier one if any."""
@@ -42,7 +43,8 @@ class Orders:
             if planned is None or planned.latest is None:
                 continue
             window = planned.latest
-            if receipt.code not in ENVELOPE:  # a later copy of the request can't change this
+            # A request with an invalid envelope leaves its number unused, and may still succeed.
+            if receipt.code not in ENVELOPE:
                 del self._open[key]
             if receipt.code != "OK":
                 window.touched.why = idle.refusal(receipt)

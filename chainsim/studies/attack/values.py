@@ -1,9 +1,10 @@
 """The typed results of an attack test, which ``chainsim attack --json`` prints.
 
-The test asks which goals a coalition of dishonest *members* can reach in the user's market. Their
-*seats* are the validators that they run. A goal's *threshold* is the number of seats that theory
-requires for it, and its *demonstration* is a simulated attack. A party's *entry nodes* relay its
-requests. A *trial* tests what the members' keys alone can do on a copy of the ledger.
+The test asks which goals a coalition of dishonest parties (its *members*) can reach in the user's
+market. Their *seats* are the validators that they run. A goal's *threshold* is the number of seats
+that theory requires for it, and its *demonstration* is a simulated attack. A goal is *open* unless
+it was ruled out. A party's *entry nodes* relay its requests. Apart from these goals, a *trial*
+tests on a copy of the ledger what the members can do with their signing keys alone: their *powers*.
 """
 
 from __future__ import annotations
@@ -123,6 +124,7 @@ class PowerStep(msgspec.Struct, frozen=True):
     """False for the ordinary business of other parties."""
     code: str
     line: str
+    """The transaction in words; ``code`` is the ledger's result for it."""
 
 
 class PowerEvidence(msgspec.Struct, frozen=True):
@@ -219,13 +221,17 @@ class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
     dependants: tuple[str, ...]
     """The other parties that have one of the coalition's nodes among their entry nodes."""
     has_open_bids: bool
+    """Whether the scenario has bids that aren't sealed, which validators can therefore read."""
     added_parties: tuple[str, ...]
+    """The parties that the test added to the scenario for its attacks."""
     has_own_freeze: bool
+    """Whether the attacked freeze order is the scenario's own, and not one that the test added."""
     reaction_us: int
     """The time from a member's first sight of a freeze to the suspect's payment."""
     changes_validators: bool
     """Whether the scenario changes the validator set, which the answers don't cover."""
     unapplied_checks: tuple[str, ...]
+    """The scenario's own checks (``expect.checks``), which the attack runs don't apply."""
     entry_nodes: tuple[str, ...] = ()
     """The coalition's nodes through which ``dependants`` send."""
     evidence: tuple[PowerEvidence, ...] = ()

@@ -1,10 +1,10 @@
 """Estimates a validator's peak disk use, for ``chainsim costs``.
 
-Its block file (``nodes.store_file``) holds a *base* of recent blocks and one full snapshot of the
-ledger. After that come the blocks appended since, and a *delta* of the state for each checkpoint.
-The file is compacted into a new base once it has as many appended items as the base has, so the
-appended part grows with the state. Disk use peaks during compaction, when the old and new files
-coexist.
+The validator's block file (``nodes.store_file``) begins with a *base*: recent blocks and a full
+snapshot of the ledger. New blocks are appended, with a *delta* of the state at each checkpoint.
+When as many items have been appended as the base has, the file is compacted into a new base. A
+larger state therefore also means a longer appended part. Disk use peaks during compaction, when the
+old and the new file both exist.
 """
 
 from __future__ import annotations
@@ -74,16 +74,17 @@ def peak(
         return DiskUse(log_bytes=log_bytes)
     interval = scenario.consensus.checkpoint_interval
     retained_blocks = parameters(scenario).retained_blocks
-    # ``weight`` counts the items that one checkpoint interval appends to the file: each record and
-    # each request or entry in it. ``added`` counts the entries that the interval adds to the state.
-    weight = interval * sum(1 + len(block.batch.requests) for block in blocks) // len(blocks)
-    weight += sum(1 + len(d.entries) + len(d.replies) for d in deltas) // max(1, len(deltas))
+    # Per checkpoint interval, ``items`` counts what is appended (each record, and each request or
+    # entry in it), and ``added`` counts the new entries of the state.
+    items = interval * sum(1 + len(block.batch.requests) for block in blocks) // len(blocks)
+    items += sum(1 + len(d.entries) + len(d.replies) for d in deltas) // max(1, len(deltas))
     added = Fraction(interval * growth.entries, len(blocks))
-    # Count the intervals between two compactions, rounding up. The appended items must reach both
-    # ``rewrite_after`` and the size of the old base, which lacks the entries that were added since.
+    # Count the intervals between two compactions; -(-a // b) rounds up. The appended items must
+    # reach both ``rewrite_after`` and the old base's size. That base is smaller than ``state`` by
+    # ``added`` entries per interval.
     intervals = max(
-        -(-scenario.disk.rewrite_after // weight),
-        -(-(retained_blocks + state.entries) // (weight + added)),
+        -(-scenario.disk.rewrite_after // items),
+        -(-(retained_blocks + state.entries) // (items + added)),
     )
     appended = intervals * interval
     old_bytes = max(0, state.snapshot_bytes - appended * growth.snapshot_bytes // len(blocks))

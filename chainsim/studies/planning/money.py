@@ -3,7 +3,8 @@
 A *settlement* is a planned movement of value, which may be on time, late, failed or still open. A
 run with faults is compared with its *baseline*, the same run without them. The difference is the
 faults' *impact*, and their *hold-up* is the most value that waits at one moment because of them. A
-*screened* run is a quick estimate, which simulates the market without consensus.
+*screened* run is a quick estimate, which simulates the market without consensus. A run's *closing
+line* is the verdict at the end of its printed summary.
 """
 
 from __future__ import annotations
@@ -46,8 +47,8 @@ Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hou
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
 ScreeningPath = Literal["fast", "ordinary", "fallback"]
-"""The way in which a run was screened. ``fallback`` is the ordinary way, taken because the fast
-shortcut did not reproduce the run without faults."""
+"""The code that screened a run. ``fast`` takes a shortcut for simple payments, and ``ordinary``
+doesn't. ``fallback`` is ``ordinary``, chosen because the shortcut got the baseline wrong."""
 
 PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
@@ -59,7 +60,7 @@ PHRASES: Final[dict[Harm, str]] = {
 }
 
 HARM: Final = ("value_failed", "value_late")
-"""The two parts of ``value_failed_or_late``."""
+"""The names of the two figures whose sum is the figure ``value_failed_or_late``."""
 
 _HARMS: Final[dict[Concern, Harm]] = {
     "unpaid": "failed",
@@ -70,11 +71,11 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "open": "open",
     "extended": "after hours",
 }
-"""The harm that each concern in a run's summary stands for."""
+"""Maps each problem with money that a run's summary can report (a ``Concern``) to its harm."""
 
 
 class Money(msgspec.Struct, frozen=True, kw_only=True):
-    """The totals of a run's settlements, without the details that a large grid has no room for."""
+    """The totals of a run's settlements. A study keeps many runs, so the details are left out."""
 
     harms: tuple[Harm, ...] = ()
     """The harms that the run's closing line would name, the worst first."""
@@ -86,15 +87,15 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
     impacts: tuple[Impact, ...] = ()
-    """What the faults cost; empty without ``expect.beside``."""
+    """What the faults cost; empty unless ``expect.beside`` asked for a run of the baseline."""
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
     story: StoredStory | msgspec.UnsetType = msgspec.UNSET
-    """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
+    """An account of the run's faults and their effects, for a stress test's report; not in JSON."""
     total_harm: tuple[TotalHarm, ...] = ()
     """The run's harm from any cause, the home currency first."""
     baseline_harm: tuple[TotalHarm, ...] = ()
-    """The same for the run without faults; empty if that is unknown."""
+    """The baseline's harm from any cause; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
     backlogs: dict[str, dict[int, int]] | msgspec.UnsetType = msgspec.UNSET
@@ -102,14 +103,14 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
-    """The value that the faults delayed until after a close."""
+    """The value that the faults delayed until after the market's daily close."""
     screening_path: ScreeningPath | msgspec.UnsetType = msgspec.UNSET
     """Set in the estimate of a screened run."""
     baseline_queued: tuple[Queued, ...] = ()
     """The value that waits for cash in the run without faults."""
     unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
-    """The figures in the one currency that was traded, if that isn't the home currency. They are
-    for tables and charts; JSON leaves them out."""
+    """If all business was in one foreign currency: the figures in that currency, for tables and
+    charts. JSON leaves them out."""
 
     @property
     def settlements(self) -> Settlements:
@@ -168,7 +169,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return next((overrun for overrun in self.overruns if overrun.asset in units), None)
 
     def scale(self, amounts: Iterable[int], asset: str) -> Scale:
-        """The scale for a table of these amounts."""
+        """The common magnitude, such as millions, in which a table shows these amounts."""
         return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
 
     def spoken(self, minor: int, asset: str) -> str:

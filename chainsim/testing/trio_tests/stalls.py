@@ -1,8 +1,9 @@
 """Decides when an async test should fail because none of its tasks will repair a stalled request.
 
-A request has *stalled* if it has had no result for a long simulated time. A task that sleeps may be
-about to heal the network, or may loop for ever. Only counting its wake-ups tells the two apart.
-Each task has its own count, so that a fast loop can't use up the allowance of a slow repair.
+A request has *stalled* if it has had no result for a long simulated time. The test should then fail
+instead of running for ever, unless a sleeping task is about to heal the network. Such a task wakes
+a few times, whereas an endless polling loop keeps waking, so wake-ups are counted. Each task has
+its own count, so that one fast loop doesn't make a slow repair task look endless.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ class Stall:
         return self._counts[task]
 
     def _inherit(self, name: str) -> TaskCount:
-        """Takes over the count of an ended task of this name, as a loop may start one per turn."""
+        """Takes over the count of a finished task of this name; a loop may spawn one per pass."""
         for task in self._counts:
             nursery = task.parent_nursery
             if task.name == name and nursery and task not in nursery.child_tasks:
@@ -56,10 +57,10 @@ class Stall:
         return TaskCount()
 
     def is_endless(self, active: list[Task], now_us: int, longest_timer_us: int) -> bool:
-        """Whether all tasks that can still wake are loops, and have outlived their timers."""
+        """Whether all ``active`` tasks have looked like endless loops for ``longest_timer_us``."""
         if not all(self.count(task).is_loop for task in active):
             self._end_us = None
             return False
-        if self._end_us is None:  # one of the running timers may be a time-out around a loop
+        if self._end_us is None:  # wait for pending timers: one may be a time-out that ends a loop
             self._end_us = now_us + longest_timer_us
         return now_us > self._end_us

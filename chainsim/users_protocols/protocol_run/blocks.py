@@ -1,8 +1,12 @@
-"""Finds the blocks of a finished run, with their ids, so that an account can name them.
+"""Guesses which objects in a run of a user's own consensus protocol are blocks, and their ids.
 
-A protocol doesn't declare its blocks. A block is an object that computes an id to which the run
-refers, that was itself passed to ``decide``, or that holds tokens and has a field for its own id.
-The id must be a property or an attribute, or else a field or method with one of ``ID_NAMES``.
+The report of a failed run can then refer to a block by name, instead of repeating its contents.
+Protocols don't declare their blocks, so this module examines every message, disk record and final
+node state, each as a JSON value (a *document*). An object counts as a block in three cases:
+
+- It has an id as a property, attribute or method, and that id occurs elsewhere in the run.
+- The protocol passed the object itself to ``decide``, the call that commits a block.
+- It has a field from ``ID_NAMES``, and contains *tokens*: strings that stand for client requests.
 """
 
 from __future__ import annotations
@@ -27,25 +31,28 @@ from nodes.byzantine.forging.signed_parts import containers, parts
 
 ID_NAMES: Final = ("id", "hash", "digest", "block_id", "block_hash")
 HASH: Final = re.compile(r"(0x)?[0-9a-fA-F]{4,}|\S{17,}")
-"""An id that tells a reader nothing, unlike ``n1-3``."""
+"""Matches ids that look like a hash, unlike a readable id such as ``n1-3``."""
 MIN_PREFIX: Final = 6
 """The least number of digits by which a shortened hash is recognised."""
 DECIDED: Final = "decide"
-"""Stands for the attribute of an id that ``decide`` has made from the whole block."""
+"""A made-up attribute name, for the digest that ``decide`` computes when given a whole block."""
 
 
 class Blocks:
-    """The blocks in the journal of a kernel, and in the last state of its nodes."""
+    """The blocks of one finished run. ``kernel`` executed the run, and ``entries`` is its log."""
 
     def __init__(self, kernel: Kernel, entries: list[journal.Entry]) -> None:
         self.contents: Final[dict[str, list[Any]]] = {}
         """The documents with each id. There are several if the id doesn't cover every field."""
         self._ids: Final[dict[bytes, str]] = {}
+        """A block's JSON encoding -> its id."""
         self._hashes: Final[dict[str, dict[str, str]]] = defaultdict(dict)
-        """For the first digits of a hash: each hash that begins so, and the id of its block."""
+        """A prefix of ``MIN_PREFIX`` digits -> each hash with that prefix -> its block's id."""
         documents = list(_documents(kernel, entries))
-        words = {_word(part) for holder in containers(documents) for part in parts(holder).values()}
-        self._referred: Final = {word[:MIN_PREFIX] for word in words}
+        texts = {
+            _as_text(part) for holder in containers(documents) for part in parts(holder).values()
+        }
+        self._seen_prefixes: Final = {text[:MIN_PREFIX] for text in texts}
         self._decided: Final = {event.digest for _, event in entries if type(event) is wire.Decide}
         # A genesis block is usually neither sent nor stored.
         documents += [
@@ -54,9 +61,10 @@ class Blocks:
         objects = {
             encode(holder): holder for holder in containers(documents) if type(holder) is dict
         }
-        # The smallest object with an id owns it. A message may pass on the id of its block.
+        # Smallest first: if a block and a message around it offer the same id, the block gets it.
         self._objects: Final = dict(sorted(objects.items(), key=lambda item: len(item[0])))
         if isinstance(kernel.program, NodeProgram):
+            # Computing ids runs the user's code, which ``Guard`` interrupts if it never returns.
             with suppress(EndlessHandler), Guard():
                 self._add_computed(kernel.program.codec.scratch())
         self._add_stated(kernel.tokens)
@@ -67,12 +75,12 @@ class Blocks:
 
     def hashed_as(self, value: Any) -> str | None:
         """The id of the only block of which ``value`` is a hash, in full or shortened."""
-        word = _word(value)
-        hashes = self._hashes.get(word[:MIN_PREFIX], {})
+        text = _as_text(value)
+        hashes = self._hashes.get(text[:MIN_PREFIX], {})
         ids = {
-            id_ for hash_, id_ in hashes.items() if hash_.startswith(word) or word.startswith(hash_)
+            id_ for hash_, id_ in hashes.items() if hash_.startswith(text) or text.startswith(hash_)
         }
-        return hashes.get(word) or (ids.pop() if len(ids) == 1 else None)
+        return hashes.get(text) or (ids.pop() if len(ids) == 1 else None)
 
     def are_in(self, value: Any) -> bool:
         """Whether a JSON value contains a block, or refers to one."""
@@ -80,11 +88,14 @@ class Blocks:
         return any(self.hashed_as(part) or self.id_of(part) for part in inner)
 
     def _add_computed(self, codec: Codec) -> None:
+        """Add the blocks whose id is computed, by their class or by ``decide``."""
+        # A source is a pair (class name, attribute). Each id belongs to the first source with it.
         owners: dict[str, tuple[str, str]] = {}
         candidates: dict[tuple[str, str], dict[bytes, str]] = defaultdict(dict)
         for data, document in self._objects.items():
             for attribute, id_ in _computed(document, codec):
                 source = document[MARK], attribute
+                # A hash within the object's own data points to another block, such as its parent.
                 is_reference = bool(HASH.fullmatch(id_)) and id_.encode() in data
                 if not is_reference and owners.setdefault(id_, source) == source:
                     candidates[source][data] = id_
@@ -93,23 +104,26 @@ class Blocks:
             if attribute == DECIDED:
                 is_block = not self._decided.isdisjoint(ids.values())
             else:
-                is_block = any(id_[:MIN_PREFIX] in self._referred for id_ in ids.values())
+                is_block = any(id_[:MIN_PREFIX] in self._seen_prefixes for id_ in ids.values())
                 is_block |= kind.endswith("Block") and attribute in ID_NAMES
             if is_block:
                 for data, id_ in ids.items():
                     self._add(data, id_, is_hash=attribute == DECIDED)
 
     def _add_stated(self, tokens: set[str]) -> None:
-        """Add the objects with their id in a field. A vote may have such a field too, so the id
-        must belong to a single object, of a kind that holds tokens."""
-        holders = set()
+        """Add the blocks that store their id in a field.
+
+        A vote may have such a field too. So an object counts only if objects with its field names
+        contain tokens, and if no other such object has the same id.
+        """
+        token_shapes = set()
         for document in self._objects.values():
-            if not tokens.isdisjoint(map(_word, document.values())):
-                holders.add(tuple(document))
+            if not tokens.isdisjoint(map(_as_text, document.values())):
+                token_shapes.add(tuple(document))
         stated = defaultdict(list)
         for data, document in self._objects.items():
-            id_ = next((_word(document[name]) for name in ID_NAMES if name in document), "")
-            if tuple(document) in holders and HASH.fullmatch(id_) and id_ not in tokens:
+            id_ = next((_as_text(document[name]) for name in ID_NAMES if name in document), "")
+            if tuple(document) in token_shapes and HASH.fullmatch(id_) and id_ not in tokens:
                 stated[id_].append(data)
         for id_, owners in stated.items():
             if len(owners) == 1 and not self.hashed_as(id_):
@@ -139,7 +153,8 @@ def _documents(kernel: Kernel, entries: list[journal.Entry]) -> Iterator[Any]:
 
 
 def _computed(document: dict[str, Any], codec: Codec) -> Iterator[tuple[str, str]]:
-    """Yield each attribute of an object that is no field and may be its id, with its value."""
+    """Rebuild the Python object from ``document``, whose key ``MARK`` names its class. Yield (name,
+    value) for each property, attribute or method that may give its id; fields are skipped."""
     if MARK not in document:
         return
     with suppress(Exception):  # the author's code may raise anything
@@ -151,14 +166,14 @@ def _computed(document: dict[str, Any], codec: Codec) -> Iterator[tuple[str, str
                 continue
             with suppress(Exception):
                 result = getattr(value, name)
-                id_ = _word(result() if callable(member) else result)
+                id_ = _as_text(result() if callable(member) else result)
                 is_constant = isinstance(member, str | bytes)
                 if id_ and not is_constant and (name in ID_NAMES or HASH.fullmatch(id_)):
                     yield name, id_
         yield DECIDED, codec.digest(0, value)
 
 
-def _word(value: Any) -> str:
+def _as_text(value: Any) -> str:
     """A possible id as text, with bytes in hexadecimal; empty for a value that can't be one."""
     if isinstance(value, bytes):
         return value.hex()

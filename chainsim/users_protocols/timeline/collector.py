@@ -1,7 +1,13 @@
-"""Builds the timeline of a run from its trace records.
+"""Builds the timeline of a run from its trace records, for debugging a consensus protocol.
 
-``Handled`` says what a protocol did, and ``MessageMoved`` what really travelled. A message that the
-protocol sent and the network never saw is "not sent"; one that only the network saw is "altered".
+A timeline is a list of *steps*. Each has one event, such as a received message, and the effects
+with which a node answered it; both are ``Item`` values. A *lane* is the column of one node.
+
+``Handled`` records say what a protocol did, and ``MessageMoved`` records what really travelled.
+They differ on a Byzantine node. Comparing them gives each message's *fate*: "not sent" if the
+network never saw it, "altered" if only the network saw it, or "lost".
+
+An *external* protocol is the user's own: a separate program, or a subclass of ``chainsim.Node``.
 """
 
 from __future__ import annotations
@@ -34,13 +40,14 @@ from consensus.events import Receive
 from consensus.messages import Message, Reply, Request
 
 MAX_SIZE: Final = 1 << 24
-"""The limit on the characters of a timeline, where each item counts ``ITEM_SIZE`` extra."""
+"""The maximum size of a timeline: the characters of its texts, plus ``ITEM_SIZE`` for each item."""
 ITEM_SIZE: Final = 64
 WAITING: Final = 4096
-"""The number of messages that are remembered on one link, before and after the network."""
+"""The number of recent messages that a queue keeps, to match them with later trace records."""
 LARGE_PACKET_BYTES: Final = 4096
 
 Sending = tuple[TimelineStep, Item]
+"""A send, or another effect, together with the step that it belongs to."""
 Waiting = deque[tuple[object, Sending]]
 """The ``_identity`` of each message, with its send."""
 
@@ -51,22 +58,27 @@ class Collector:
     def __init__(self) -> None:
         self.timeline: Final = Timeline(format=2)
         self.has_enough: Callable[[int], bool] = lambda _at_us: False
-        """Whether the steps up to a time include those that are wanted."""
+        """A callback: whether the steps up to the given time include all that the caller needs."""
         self._size = 0
         self._last: Final[dict[str, TimelineStep]] = {}
         """The last step of each validator."""
         self._leaving: Final[dict[tuple[str, str], Waiting]] = defaultdict(_waiting)
+        """(sender, receiver) -> the messages that the protocol sent."""
         self._flights: dict[int, Sending] = {}
+        """The network's number for a transmission -> its send."""
         self._arrived: Final[dict[str, Waiting]] = defaultdict(_waiting)
+        """Receiver -> the messages that the network delivered."""
         self._awaited: Final[dict[tuple[str, str], deque[Sending]]] = defaultdict(deque)
-        """By lane and type: the syncs, and the messages to itself, that await their events."""
+        """(lane, event type) -> the disk syncs or messages to itself that will cause one."""
         self._is_node = False
         """Whether the protocol is a ``Node`` class."""
         self._deferring: Final[dict[str, deque[TimelineStep]]] = defaultdict(deque)
-        """By lane: for each effect of a ``Node`` that waits for a sync, the step of its handler."""
+        """A ``Node``'s effects are delayed until its disk has synced. This has, by lane, the step
+        that produced each delayed effect."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe to the trace, also after the measured run. Call this before ``build``."""
+        """Subscribe to the trace, and again once it is sealed at the end of the measurement. Call
+        this before the simulation is built, or it won't emit ``Handled`` records."""
         recorder.after_seal = self.listen
         recorder.subscribe(Handled, self._on_handled)
         recorder.subscribe(MessageMoved, self._on_moved)
@@ -183,11 +195,11 @@ class Collector:
                 step.event.fate = _fate_on_arrival(origin)
 
     def _attribute(self, step: TimelineStep, items: list[Item]) -> list[Sending]:
-        """Pair the effects of a step with the steps that chose them.
+        """Pair each effect of ``step`` with the step under which it should be shown.
 
-        A ``Node`` has no handler for a sync, which only releases the effects of earlier handlers.
-        They move to those steps, so that a decision stands under the message that led to it. In a
-        run of the protocol alone, the handlers behind a slow disk's sync are unknown.
+        That is ``step`` itself, unless it is a ``Node``'s disk sync, which only releases delayed
+        effects. These move back to the steps that produced them, if those are known, so that a
+        decision appears under the message that led to it.
         """
         if not self._deferring[step.lane] or step.event.what != "synced":
             return [(step, item) for item in items]
@@ -221,7 +233,7 @@ def _waiting() -> Waiting:
 
 
 def _fate_on_arrival(sending: Sending) -> str:
-    """The mark of a received message, which omits the loss of any other copy."""
+    """Return the fate of a received message. It is never "lost", even if a duplicate of it was."""
     return ALTERED if sending[1].fate.startswith(ALTERED) else ""
 
 
@@ -229,22 +241,22 @@ def _identity(message: Message) -> object:
     """An object that stands for ``message``. Thousands of large packets would fill the memory
     long after their delivery, so only the signature of such a packet is remembered."""
     if isinstance(message, Packet) and len(message.data) > LARGE_PACKET_BYTES:
-        return message.signature or message  # in a run of the protocol alone, none is signed
+        return message.signature or message  # runs without a ledger don't sign packets
     return message
 
 
 def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:
     """Find the latest send of ``message`` by identity, since other nodes may send equal ones."""
     identity = _identity(message)
-    found = (sending for sent, sending in reversed(waiting) if sent is identity)
-    return next((sending for sending in found if fate in sending[1].fate), None)
+    matches = (sending for sent, sending in reversed(waiting) if sent is identity)
+    return next((sending for sending in matches if fate in sending[1].fate), None)
 
 
 def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
     """Remove and return the packet that carries a ``send`` unchanged."""
-    for place, (to, packet) in enumerate(sends):
+    for index, (to, packet) in enumerate(sends):
         if to == send.to and isinstance(packet, Packet) and packet.data == bytes(send.data):
-            return sends.pop(place)[1]
+            return sends.pop(index)[1]
     return None
 
 

@@ -4,6 +4,9 @@ A *party* is an institution or investor with a key on the ledger. Its role decid
 ``mof`` is the finance ministry, ``sbp`` the central bank, ``pvara`` the regulator of virtual
 assets, ``vasp`` an exchange and ``dealer`` a bank. A *custodian* is the exchange or bank that keeps
 an investor's accounts. An LEI is a legal entity identifier.
+
+Each transaction type has a class for its body and a function that executes it. The upper-case class
+attributes only tell reports and planners how to describe and classify the type; see ``Body``.
 """
 
 from __future__ import annotations
@@ -168,18 +171,18 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
     Accounts, orders, claims and LEI are stored under the party's id, so they stay with it. Requests
     that the old key signed and that aren't ordered yet get E_SIG.
 
-    With a key that the party never had, request numbers begin at 1, because a thief may have used
-    up the highest one. With a key that it had before they continue, because otherwise all requests
-    once signed with that key could be replayed.
+    The ledger rejects a request number that a party has used before. With a new key, numbering
+    restarts at 1, because a thief may have used up the highest number. With a key that the party
+    had earlier, that key's numbering continues, or else its old requests could be replayed.
     """
     party = known_party(ctx, body.party)
     if ctx.sender.role in CUSTODIANS and party.custodian != ctx.sender.id:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
     _change_key(ctx, party, body.public_key)
-    earlier_window = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
-    # A "window" is the name under which the reply table keeps the used request numbers.
-    window = earlier_window or f"{party.id}#{body.public_key.hex()}"
-    ctx.put((NUMBERS, party.id), None if window == party.id else window)
+    earlier_name = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
+    # The name under which the used request numbers are stored; see ``numbers_of``.
+    name = earlier_name or f"{party.id}#{body.public_key.hex()}"
+    ctx.put((NUMBERS, party.id), None if name == party.id else name)
 
 
 def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
@@ -193,8 +196,8 @@ def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
 
 
 def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
-    """The key of the party's used request numbers in the reply table. It is the party's id, unless
-    KEY_RECOVER has restarted the numbering."""
+    """The name under which the ledger stores a party's used request numbers. It is the party's id,
+    unless KEY_RECOVER has restarted the numbering."""
     return scope.get((NUMBERS, party)) or party
 
 

@@ -1,8 +1,9 @@
-"""Expands an auction with ``repeat`` into a programme: one auction and one series for each issue.
+"""Expands an auction with ``repeat`` in a scenario file into a *programme* of auctions.
 
-The first auction and its series stay as they are written. The later ones are numbered copies
-(``BILL-02``) at the end of ``workload`` and ``genesis.series``, so the file's own entries keep
-their positions. A loaded scenario has no ``repeat`` left, and only messages use ``copy_of``.
+Each auction sells its own *series* (a bond or bill). With ``repeat.count = 3``, an auction of
+``BILL`` is followed by auctions of ``BILL-02`` and ``BILL-03``. These *copies* are appended to
+``workload`` and ``genesis.series`` (the ledger's initial state), so that the entries which the user
+wrote keep their indexes in error paths. A loaded scenario has no ``repeat`` left.
 """
 
 from __future__ import annotations
@@ -33,8 +34,8 @@ _ENTRY: Final = re.compile(r"((?:workload|genesis\.series)\[\d+\])(.*)", re.DOTA
 
 
 class Programmes:
-    """The programmes of one document. Call ``declare_series`` before data files are read, and
-    ``expand`` on the converted scenario."""
+    """Expands the programmes of one scenario file, in two passes: ``declare_series`` changes the
+    parsed TOML before data files are read, and ``expand`` completes the typed ``Scenario``."""
 
     def __init__(self, document: Raw) -> None:
         self.errors: Final[list[ScenarioError]] = []
@@ -42,13 +43,14 @@ class Programmes:
         """The path of each repeated auction -> all auctions of its programme."""
         self._document: Final = document
         self.declared: Final[dict[str, str]] = {}
-        """The id of each later series -> the id of the first."""
+        """The id of each copied series -> the id of its original."""
         self._origins: Final[dict[str, tuple[str, str]]] = {}
         """The path of each copy -> the path of the file's entry, and the copy's id."""
 
     def declare_series(self) -> None:
-        """Add the id, instrument and currency of each later series to the document, so that data
-        files and face values can name it. What the file states for such a series stays."""
+        """Add a stub (id, instrument, currency) for each copied series to the TOML document, so
+        that data files and amounts can refer to it. Fields that the user wrote for a copy are
+        kept."""
         genesis = RawGenesis(self._document)
         known = genesis.merged("series")
         for auction in tables(self._document, "workload"):
@@ -78,9 +80,12 @@ class Programmes:
                     listed.append({"id": id_, **shared})
 
     def expand(self, scenario: Scenario, *, is_sound: bool) -> Scenario:
-        """Return the scenario with all auctions and series, and add to ``errors``. Unless the
-        document was read without errors (``is_sound``), dates are unreliable: the later series then
-        keep those of the first, which suffices to find the remaining errors."""
+        """Return the scenario with all copies, and append any problems to ``errors``.
+
+        ``is_sound`` says that the file had no errors so far. If it had, its dates may be wrong, so
+        no auctions are added and the copied series keep their original's dates. That is enough for
+        validation to find the remaining errors.
+        """
         auctions = entries("workload", scenario.workload, Auction)
         repeated = [
             (path, auction, auction.repeat)
@@ -99,8 +104,8 @@ class Programmes:
             return draft
         timetable = timetable_of(draft)
         for path, first, repeat in repeated:
-            is_late = any(getattr(first, name) > scenario.duration for name in TIMES)
-            if is_late or first.series not in RawGenesis(self._document).series_units():
+            is_after_run = any(getattr(first, name) > scenario.duration for name in TIMES)
+            if is_after_run or first.series not in RawGenesis(self._document).series_units():
                 continue  # validation reports it
             schedule = AuctionSchedule(first, repeat, timetable)
             if error := self._refusal(path, schedule, known, scenario):
@@ -116,7 +121,8 @@ class Programmes:
         return replace(_with_series(scenario, series), workload=tuple(workloads))
 
     def located(self, errors: list[ScenarioError]) -> list[ScenarioError]:
-        """Move the errors of copies to the file's own entries, unless the field has one already."""
+        """Return the errors, with each error in a copy pointing at the original that the user
+        wrote. Such an error is dropped if the same field of the original already has one."""
         result, paths = [], {error.path for error in errors}
         for error in errors:
             entry = _ENTRY.fullmatch(error.path)
@@ -130,15 +136,15 @@ class Programmes:
         return result
 
     def _has_dates(self, scenario: Scenario) -> bool:
-        """Whether the calendar and the series other than the later ones are valid."""
+        """Whether dates can be computed: the calendar and the genesis are valid, copies aside."""
         series = enumerate(scenario.genesis.series)
-        later = tuple(f"genesis.series[{n}]" for n, spec in series if spec.id in self.declared)
+        paths = tuple(f"genesis.series[{n}]" for n, spec in series if spec.id in self.declared)
         errors = checked_genesis(scenario, cheap_keys(scenario))[1]
-        return bool(scenario.calendar.day) and all(error.path.startswith(later) for error in errors)
+        return bool(scenario.calendar.day) and all(error.path.startswith(paths) for error in errors)
 
     def _without_repeat(self, workload: Workload) -> Workload:
-        """A workload with its ``repeat`` removed. A ``coupons`` workload that pays a programme's
-        first series gets the later ones too."""
+        """Return the workload without ``repeat``. If it pays the coupons of a programme's original
+        series, the copied series are added to it."""
         if isinstance(workload, Coupons):
             later = (id_ for id_, first in self.declared.items() if first in workload.series)
             return replace(workload, series=tuple(dict.fromkeys((*workload.series, *later))))
@@ -159,9 +165,9 @@ class Programmes:
             message = f"{first.series} belongs to another programme; give each its own series"
             return ScenarioError(f"{path}.series", message)
         ids = {numbered(first.id, number) for number in range(2, count + 1)}
-        for place, other in entries("workload", scenario.workload, Auction):
-            if place != path and (other.id in ids or other.id == first.id):
-                message = f'duplicate auction id "{other.id}"; {place} also has it'
+        for other_path, other in entries("workload", scenario.workload, Auction):
+            if other_path != path and (other.id in ids or other.id == first.id):
+                message = f'duplicate auction id "{other.id}"; {other_path} also has it'
                 return ScenarioError(f"{path}.id", message)
         for field, name in (("id", first.id), ("series", first.series)):
             if len(last := numbered(name, count)) > MAX_ID:
@@ -183,7 +189,7 @@ class Programmes:
 
 
 def _with_series(scenario: Scenario, copies: dict[str, SeriesSpec]) -> Scenario:
-    """Complete the declared series of a scenario; the fields that they state take precedence."""
+    """Fill in the stubs of the copied series from ``copies``; fields that the user wrote win."""
     genesis = scenario.genesis
     stated = GenesisSpec(series=genesis.series)
     complete = {

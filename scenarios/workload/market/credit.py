@@ -4,8 +4,9 @@ A bank (``dealer``) pledges securities to the central bank (``sbp``), draws cash
 repays in parts. Meanwhile the pledge is revalued, sold or frozen. A ``Lot`` is an amount of one
 series in a trader's account, and ``_e4`` marks ten-thousandths.
 
-``cycle`` is a cursor in the plan's rounds: ``add`` and ``put`` plan a transaction, and ``wrong``
-sometimes plans invalid ones. A value that ``pick`` lists twice is twice as likely.
+``cycle`` is a cursor in the plan that is being generated. Its ``add`` and ``put`` plan a
+transaction, ``wrong`` sometimes plans invalid ones, and ``wait`` moves on to the next round of
+transactions. A value that ``pick`` lists twice is twice as likely.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ def pledge_over_payment(cycle: Cycle, series: Series, lots: list[Lot], day: int)
 
 
 def _holdings(plan: Plan, bank: Trader) -> list[Lot]:
-    """A bank's opening bonds and bills. They are not reserved, so other deals compete for them."""
+    """A bank's bonds and bills at genesis. Other generated deals may use the same holdings."""
     securities = {series.id: series for series in plan.genesis.series if not series.metal}
     return [
         Lot(bank, securities[balance.asset], balance.amount)
@@ -80,7 +81,8 @@ class _Loan:
         self._plan: Final = cycle.plan
         self._lots: Final = lots
         self._bank: Final = lots[0].holder
-        # A securities account has no other cash, so a payment from it leaves too little to repay.
+        # The account that gets the loan. The securities account has no other cash, so spending from
+        # it tests a repayment without enough money.
         self._cash: Final = self._plan.pick(self._bank.cash, self._bank.securities)
         self._repayment: Final = tx.CreditRepay(
             cash_account=self._cash, currency=lots[0].series.currency
@@ -202,7 +204,7 @@ class _Loan:
         else:
             spend(self._cycle, self._bank, self._cash, cash)
         self._cycle.put(self._bank.id, body)
-        # A stated amount may now exceed the free cash, but not the debt.
+        # Then try to repay one more minor unit, for which free cash may be lacking.
         self._cycle.wrong(self._bank.id, [replace(body, amount=replace(cash, amount=1))])
         self._cycle.wait()
 

@@ -1,12 +1,16 @@
 """Generates registrations, licences and key changes for the ``market`` workload, a ledger fuzzer.
 
-``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
-any co-signers last, and ``wrong`` sometimes plans invalid ones. The roles are Pakistan's: central
-bank (``sbp``), ministry (``mof``), licensor (``pvara``), company registrar (``secp``) and exchange
-(``vasp``). A *claim* is a statement about a party, such as that its identity is verified.
+``cycle`` is a cursor in the plan that is being generated, whose time is divided into rounds. Its
+methods take a sender, a transaction and any co-signers. ``add`` plans the transaction, ``put`` may
+add a faulty variant, and ``send`` also advances a round. ``wrong`` sometimes plans invalid
+transactions, and ``wrong_first`` then waits a round, so that they precede the valid one.
 
-Keys change and licences are revoked only for parties that nothing else uses or that the workload
-registers itself, so that no client is locked out and no validator leaves.
+The roles are Pakistan's: central bank (``sbp``), ministry (``mof``), licensor (``pvara``), company
+registrar (``secp``) and exchange (``vasp``). A *claim* is a statement about a party, such as that
+its identity is verified.
+
+Key changes and revocations hit only newly registered or idle parties. Otherwise they would lock out
+a client that the run needs, or remove a validator.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ from scenarios.workload.market.plan import UNKNOWN
 
 LEI_BODY_DIGITS: Final = 18
 JOINTLY_ADMITTED: Final[tuple[Role, ...]] = ("mof", "sbp", "pvara", "secp", "dealer", "vault")
-"""The roles that two authorities must register together, where the rules say so."""
+"""The roles whose registration needs two authorities, in ledger versions with joint admission."""
 
 
 def _lei(cycle: Cycle) -> str:
@@ -51,24 +55,24 @@ def _register(
         cycle.wrong_first(registrar, [body], *plan.pick((), plan.participants.of_role("secp")))
     cycle.send(registrar, body, *cosigners)
     # Invalid registrations: a taken LEI, a malformed one, a wrong role, or a taken key.
-    twin = replace(body, id=other, public_key=plan.key_of(other))
+    second = replace(body, id=other, public_key=plan.key_of(other))
     wrong = [
-        twin,
-        replace(twin, lei=body.lei[::-1]),
-        replace(twin, lei=max(party.lei for party in plan.genesis.parties) or body.lei),
-        replace(twin, lei="", role="sbp" if role == "investor" else "investor"),
-        replace(twin, lei="", public_key=body.public_key),
+        second,
+        replace(second, lei=body.lei[::-1]),
+        replace(second, lei=max(party.lei for party in plan.genesis.parties) or body.lei),
+        replace(second, lei="", role="sbp" if role == "investor" else "investor"),
+        replace(second, lei="", public_key=body.public_key),
     ]
     cycle.wrong(registrar, wrong, *cosigners)
-    # These rules also refuse ids that could be mistaken for an existing party's.
+    # Newer ledger versions also refuse ids that could be mistaken for an existing party's.
     if plan.genesis.rules.protected_names:
         aliases = (id_.upper(), registrar.title(), f"{registrar}/new")
-        cycle.wrong(registrar, [replace(twin, id=alias, lei="") for alias in aliases], *cosigners)
+        cycle.wrong(registrar, [replace(second, id=alias, lei="") for alias in aliases], *cosigners)
     return id_
 
 
 def onboarding(cycle: Cycle) -> None:
-    """Plan that a custodian registers, verifies and funds a client, who is later unverified."""
+    """Plan that a new client is registered, verified and funded, then loses its verification."""
     plan, participants = cycle.plan, cycle.plan.participants
     custodian = plan.trader(among=participants.trading("dealer", "vasp"))
     verified = plan.one_in(2)
@@ -180,7 +184,8 @@ def recoveries(cycle: Cycle) -> None:
 
 
 def rotations(cycle: Cycle) -> None:
-    """Plan an idle investor's key rotation. Its client keeps the old key, so it sends no more."""
+    """Plan that an idle investor replaces its own key. The simulated client keeps signing with the
+    old key, so the investor is reserved (``plan.claim``) and sends nothing afterwards."""
     plan = cycle.plan
     party = plan.stream.pick(plan.participants.idle)
     if plan.claim(party):

@@ -1,8 +1,10 @@
 """Generates payments, transfers and trades for the ``market`` workload, a fuzzer for the ledger.
 
-``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
-any co-signers last, and ``wrong`` sometimes plans invalid ones. ``misses()`` decides at random
-whether to make such a mistake.
+``cycle`` is a cursor in the plan that is being generated, whose time is divided into rounds. Its
+``add``, ``put`` and ``send`` plan a transaction, given the sender, the body and any co-signers.
+``wrong`` and ``wrong_first`` sometimes plan invalid ones, and ``misses()`` decides at random
+whether to make a deliberate mistake. ``branch()`` gives a second cursor, for steps that run in
+parallel.
 
 A ``Lot`` is an amount of a series in a trader's account. ``sbp`` is the central bank, ``pvara`` the
 licensor, and a ``vasp`` an exchange. A *claim* is a trusted party's statement about a trader.
@@ -93,7 +95,8 @@ def transfers(cycle: Cycle) -> None:
 
 
 def _over_days(cycle: Cycle, series: Series) -> None:
-    """Plan a transfer that exhausts a holder's periodic limit, then one more unit each day."""
+    """Plan a transfer that uses up a holder's limit for a period of days. Then try one more unit
+    each day, which should fail until the period is over."""
     plan, rules = cycle.plan, series.rules
     lot = cycle.lot(series)
     if lot is None:
@@ -112,7 +115,7 @@ def transfer(cycle: Cycle, lot: Lot) -> None:
     receiver = plan.trader(holder)
     meet_rules(cycle, lot, receiver)
 
-    def of(amount: int) -> tx.Transfer:
+    def body_for(amount: int) -> tx.Transfer:
         money = tx.Money(lot.series.id, min(amount, MAX_AMOUNT))
         return tx.Transfer(source=holder.securities, target=receiver.securities, amount=money)
 
@@ -120,9 +123,9 @@ def transfer(cycle: Cycle, lot: Lot) -> None:
     unspent = plan.participants.unspent.get((holder.securities, lot.series.id), 0)
     limits = (unspent + lot.amount, rules.window_limit, rules.max_balance)
     unit = lot.series.denomination
-    wrong = [of(limit + unit) for limit in limits if limit]
-    cycle.wrong_first(holder.id, [*wrong, of(max(1, lot.amount - 1))])
-    cycle.send(holder.id, of(lot.amount), affects=(holder, receiver))
+    wrong = [body_for(limit + unit) for limit in limits if limit]
+    cycle.wrong_first(holder.id, [*wrong, body_for(max(1, lot.amount - 1))])
+    cycle.send(holder.id, body_for(lot.amount), affects=(holder, receiver))
 
 
 def meet_rules(cycle: Cycle, lot: Lot, receiver: Trader) -> None:
@@ -206,8 +209,8 @@ class Trade:
             replace(other, delivery=terms.payment, payment=terms.delivery),
             replace(other, delivery=replace(terms.delivery, amount=odd)),
         ]
-        # An invalid proposal is also accepted and settled, so that money moves if the ledger
-        # wrongly takes it.
+        # Also try to accept and settle an invalid proposal. If the ledger wrongly took it, money
+        # then moves, and the checks notice.
         if cycle.misses():
             attempt, branch = cycle.plan.stream.pick(wrong), cycle.branch()
             branch.add(self.proposer.id, attempt)

@@ -4,9 +4,9 @@ A *series* is a bond, bill or commodity that the ``market`` workload defines to 
 ``pib`` and ``mtb`` are Pakistan's bonds and treasury bills, with fixed conventions; ``bond`` and
 ``bill`` state their own. Rates with ``_e4`` are in ten-thousandths of a percent.
 
-``cycle`` is a cursor in the plan's rounds: ``send`` plans a transaction of the ministry (``mof``)
-or the central bank (``sbp``), and ``wrong`` sometimes plans invalid ones. A value that ``pick``
-lists twice is twice as likely.
+``cycle`` is a cursor in the plan of transactions that is being generated. Its ``send`` adds a
+transaction of the ministry (``mof``) or the central bank (``sbp``), and its ``wrong`` sometimes
+adds invalid ones. A value that ``pick`` lists twice is twice as likely.
 """
 
 from __future__ import annotations
@@ -39,14 +39,15 @@ Terms = Callable[[Cycle, tx.SeriesDefine, date], tx.SeriesDefine]
 """A function that completes a new series' terms so that it pays on the given date."""
 
 SHARES_E4: Final = (0, 50_000, 100_000, 200_000, 250_000, 333_333, 500_000, 1_000_000)
-"""Mostly simple fractions, so that deals of a few units reach a limit exactly."""
+"""Percentages for limits on holdings. Most are simple, so that small trades hit a limit exactly."""
 LIMIT_VALUES: Final = {
     "max_abroad_e4": SHARES_E4,
     "max_share_e4": SHARES_E4,
     "max_investors": (0, 1, 1, 2),
     "hold_days": (1, 1, 2, 3),
 }
-"""The values that are drawn for each limit on holders. Markets have few investors and days."""
+"""The values that are drawn for each limit on a series' holders. The counts are small, so that a
+run with few investors and days reaches them."""
 
 
 def _bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
@@ -73,6 +74,7 @@ def _sukuk(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefin
     asset = tx.AssetRegister(id=plan.name("asset"), title=plan.name("title"), value=value)
     cycle.send(participants.mof, asset, participants.sbp)
     other = replace(asset, id=plan.name("asset"))
+    # Invalid registrations: a taken id, a taken title, and a value in another currency.
     wrong = [
         replace(asset, title=other.id),
         other,
@@ -156,8 +158,8 @@ def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
 def _with_coupon_terms(terms: tx.SeriesDefine) -> tx.SeriesDefine:
     """Randomly add the coupon terms that came with version 6 of the ledger's rules.
 
-    They come from a separate random stream, seeded by the ISIN, so the plan's other draws don't
-    shift.
+    They are drawn from a separate random stream, seeded by the ISIN, so that a seed gives the same
+    remaining transactions with and without these terms.
     """
     stream, dates = Stream(0, f"market/terms/{terms.isin}"), coupon_dates(from_body(terms))
     if not terms.terms or not dates:
@@ -173,7 +175,7 @@ def _with_coupon_terms(terms: tx.SeriesDefine) -> tx.SeriesDefine:
 
 
 def _fix_rates(cycle: Cycle, series: Series) -> None:
-    """Fix the current coupon of a floating series, and perhaps the next."""
+    """Publish the rate of a floating-rate bond for up to two coupons, from the current one on."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     current = sum(day <= cycle.today for day in coupon_dates(series)) + 1
     for number in range(current, current + plan.pick(0, 1, 1, 2)):
@@ -181,12 +183,13 @@ def _fix_rates(cycle: Cycle, series: Series) -> None:
         rate_e4 = plan.pick(-10_000, plan.stream.between(20_000, 150_000), 73_125)
         fixing = tx.RateFixing(series=series.id, number=number, rate_e4=rate_e4)
         cycle.send(sbp, fixing)
-        others = [replace(fixing, number=n) for n in (max(1, number - 1), number + 3, 999)]
-        fixed = [replace(fixing, series=item.id) for item in plan.genesis.series[:1]]
-        cycle.wrong(sbp, [fixing, *others, *fixed])
+        wrong_coupons = [replace(fixing, number=n) for n in (max(1, number - 1), number + 3, 999)]
+        wrong_series = [replace(fixing, series=item.id) for item in plan.genesis.series[:1]]
+        cycle.wrong(sbp, [fixing, *wrong_coupons, *wrong_series])
 
 
 def _commodity(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """A token backed by a new metal, perhaps with a random unit. It pays nothing on ``payday``."""
     plan = cycle.plan
     terms = replace(terms, metal=plan.name("metal"), sealed=False)
     if not plan.genesis.rules.commodity_units or plan.one_in(3):
@@ -194,7 +197,7 @@ def _commodity(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesD
     terms = replace(terms, unit=plan.pick(*UNIT_PLURALS))
     if plan.one_in(4):  # two series of one commodity, perhaps in different units
         sibling = replace(terms, id=plan.name("commodity").upper())
-        if cycle.misses():
+        if cycle.misses():  # at random, make the definition invalid on purpose
             sibling = replace(sibling, unit=plan.pick(msgspec.UNSET, *UNIT_PLURALS))
         cycle.send(plan.participants.mof, sibling, plan.participants.sbp)
     return terms
@@ -256,14 +259,15 @@ def _isin(cycle: Cycle) -> str:
 
 
 def draw_limits(plan: Plan) -> dict[str, int]:
-    """Draw limits on holders by field; mostly one, so that no other hides its refusals."""
+    """Draw limits on holders, as field name -> value. Usually only one is drawn, because with
+    several the strictest would refuse a transfer before the others were tested."""
     names = plan.stream.sample(list(LIMIT_VALUES), plan.pick(1, 1, 1, 2, 4))
     return {name: plan.stream.pick(LIMIT_VALUES[name]) for name in names}
 
 
 def _rules(cycle: Cycle, unit: int) -> Rules:
     """Draws the restrictions on transfers of a new series; mostly there are none."""
-    # Under rules without limits on holders nothing is drawn, so older scenarios keep their plans.
+    # Ledger versions without such limits use no random number here, so old seeds give the same run.
     if cycle.plan.genesis.rules.holder_limits and cycle.plan.one_in(4):
         return replace(Rules(), **draw_limits(cycle.plan))
     limit = unit * cycle.plan.stream.between(2, 8)

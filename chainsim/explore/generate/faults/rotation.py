@@ -1,9 +1,9 @@
-"""Deals the attacks out to consecutive seeds, so that even a short search (*sweep*) tries all of
-them.
+"""Assigns attacks to seeds in rotation, so that even a short search (*sweep*) tries all of them.
 
 An *attack* is a Byzantine behaviour, such as equivocation. Random draws would leave some attacks
 out for hundreds of seeds. Here a fixed share of the seeds, evenly spaced, take the attacks in turn.
-A seed's turn follows from its number alone, so it is the same in every sweep.
+With a share of one half, seed 0 gets the first attack, seed 1 none, and seed 2 the second. The
+attack depends only on the seed's number, so it is the same in every sweep.
 """
 
 from __future__ import annotations
@@ -24,27 +24,26 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
 AMONG_OTHER_KINDS: Final = 800_000
-"""The factor (ppm) by which the share of attacked seeds shrinks if other kinds of fault are drawn
-too, because an attacker can mask the bugs that those expose. By default, all attacks still come
-within 48 seeds."""
+"""The factor (ppm) that reduces the share of attacked seeds if the sweep also draws other faults,
+whose bugs an attacker could mask. With the defaults, 48 seeds still cover all attacks."""
 
 
 class Turn(msgspec.Struct, frozen=True):
     """A seed's place in the rotation."""
 
     attack: str
-    """The behaviour of the first Byzantine validator; empty if the seed is between two turns."""
+    """The behaviour of the first Byzantine validator; empty if the seed gets no attack."""
     share_ppm: int
     """The share of all seeds that have an attack."""
     model: FaultModel
-    """The fault model, with only those numbers of validators that have room for the attack."""
+    """The fault model, limited to validator sets that are large enough for the attack."""
 
 
 def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     """The turn of a seed; None if the sweep has no rotation, and draws any attacks at random."""
     protocol, kinds = declared(base), drawn_kinds(model)
-    # Without `mangle`, most seeds go to other strategies (`sweep/strategy_mix.py`), and would miss
-    # turns.
+    # If a protocol rules out faults on selected messages ("mangle"), most seeds use other search
+    # strategies (`sweep/strategy_mix.py`). The attacks assigned to those seeds would never run.
     if BYZANTINE not in kinds or "mangle" in excluded_kinds(protocol):
         return None
     known = possible(behaviours_of(model), protocol)
@@ -61,7 +60,7 @@ def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     share_ppm = model.byzantine
     if kinds != (BYZANTINE,):
         share_ppm = share_ppm * AMONG_OTHER_KINDS // PPM
-    # The seeds below n have ceil(n * share) turns. A seed has a turn if it raises that number.
+    # Of the seeds below n, ceil(n * share) get an attack. This seed does if it raises that count.
     turns_before = (seed * share_ppm + PPM - 1) // PPM
     if turns_before * PPM >= (seed + 1) * share_ppm:
         return Turn("", share_ppm, model)

@@ -3,7 +3,8 @@
 A validator needs a transfer only if it lags by more than the *window*, the number of blocks that
 may be agreed beyond the last checkpoint. That is rare, and a transfer takes only one or two round
 trips, so independent faults almost never hit one. Here a validator is isolated under the smallest
-window, and the faults begin with its transfer.
+window, and further faults begin with its transfer. ``draw`` holds the random stream and the number
+of Byzantine validators still allowed (``budget``). A ``Mangle`` fault drops or delays messages.
 """
 
 from __future__ import annotations
@@ -50,7 +51,8 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
         "to": (victim,),
     }
     faults: list[Fault] = []
-    if stream.chance(PPM // 3):  # the blocks arrive after all, behind the checkpoints
+    # Either delay only its blocks, so that they arrive during the transfer, or isolate the victim.
+    if stream.chance(PPM // 3):
         steps = (*cast.protocol.agreement, "certified-batch")
         faults.append(Mangle(type=steps, to=(victim,), delay=away_us, **away))
         faults.append(Mangle(type="state", drop=True, **during))
@@ -62,13 +64,13 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
             Mangle(type="state", delay=cast.timeout_us, from_=draw.some(2), **during),
         )
         faults += [fault for fault in troubles if stream.chance(PPM // 2)]
-    # Byzantine validators may also serve forged pieces, which with SHAPE are malformed too.
+    # Byzantine validators may also serve forged pieces. The option SHAPE makes them malformed.
     may_forge = BYZANTINE in kinds and FORGER in behaviours_of(draw.model)
     sources = tuple(id_ for id_ in honest if id_ != victim)
     if may_forge and (forger := draw.forger(sources)):
         chance, changes = stream.pick((PPM // 4, PPM)), stream.pick(((), (), (SHAPE,)))
         forgers = [forger]
-        while draw.budget > 0:  # the victim must remember every source that it has refused
+        while draw.budget > 0:  # several forgers test that the victim remembers each bad source
             forgers.append(draw.make_byzantine(sources)["node"])
         for node in forgers:
             forgery = ByzantineFault(node=node, behaviour=FORGER, chance=chance, changes=changes)

@@ -1,14 +1,16 @@
 """The search strategy ``twins``: some validators run twice under one key, and each view has a
 partition.
 
-After Bano et al., "Twins: BFT Systems Made Robust" (2020). A schedule assigns every process to one
-of two partitions, round by round; each copy of a twin is a process of its own. Here a round is a
-view of PBFT, with the primary as its leader. A message belongs to the view that it names, even if
-it arrives late.
+After Bano et al., "Twins: BFT Systems Made Robust" (2020). Two correct copies with one key
+(*twins*) that see different peers act like one Byzantine validator. In each PBFT view, every
+validator and copy is put on one of two random sides, and that view's messages don't cross between
+the sides.
 
-If faults can't select messages by view, because they are unreadable or their links ordered, the
-partitions last for a time instead. ``doubled`` are the validators with a twin, and ``single`` the
-rest.
+That requires dropping messages by their view, which is impossible if the protocol's messages can't
+be parsed or its links deliver in order. The partitions then last for a period of time instead.
+
+Below, ``doubled`` are the validators with a twin, ``single`` the others, and ``cast`` describes the
+scenario's validators and protocol.
 """
 
 from __future__ import annotations
@@ -34,14 +36,13 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 ROUNDS: Final = 4
-"""Views that have a partition, from view 0 on."""
+"""The number of views that have a partition, from view 0 on."""
 LENGTHS: Final = (4, 20)
-"""Range of the partitions' duration, in time-outs; four views take about fifteen."""
-TURNS: Final = 500_000
-"""The chance (ppm) that each primary leads for only a part of the time in which faults begin."""
+"""Range of the partitions' duration, in view time-outs; four views take about fifteen."""
+SILENCE: Final = 500_000
+"""The chance (ppm) that the first primaries are silenced in turn, to force view changes."""
 HIDDEN_DECISION: Final = 700_000
-"""The chance (ppm) that partitions by time hide a decision; otherwise there is just one
-partition."""
+"""The chance (ppm) that timed partitions follow ``_hidden_decision``, and not one fixed split."""
 CRASH: Final = 700_000
 """The chance (ppm) that the voters of a hidden decision crash; otherwise they are cut off."""
 
@@ -52,7 +53,7 @@ Sides = dict[tuple[str, int], int]
 @around_traffic
 def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Duplicate one to f validators and partition each of the first views differently. In later
-    views both copies reach all peers. Raises ``CantDraw``."""
+    views both copies reach all peers. Raises ``CantDraw`` if no validator may be Byzantine."""
     stream = Stream(seed, "explore/twins")
     scenario = draw_environment(base, model, seed, stream)
     cast, budget = cast_of(scenario), Budget(scenario).spare
@@ -73,24 +74,26 @@ def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     chosen = stream.sample(candidates, stream.between(1, budget))
     doubled = tuple(id_ for id_ in cast.ids if id_ in chosen)
     single = tuple(id_ for id_ in cast.ids if id_ not in doubled)
+    # "mangle" is the kind of fault that drops messages by their type and view.
     if "mangle" in excluded_kinds(cast.protocol):
-        return with_faults(scenario, _in_time(Draw(stream, cast, model), single, doubled))
+        return with_faults(scenario, _timed_partitions(Draw(stream, cast, model), single, doubled))
     rounds = [_sides(stream, single, doubled) for _ in range(ROUNDS)]
     length_us = cast.timeout_us * stream.between(*LENGTHS)
     protocol = cast.protocol
     types = (*protocol.agreement, *protocol.moves, Status.TYPE)  # these name a view
     faults = [_twin(id_, cast.ids, rounds) for id_ in doubled]
     for view, sides in enumerate(rounds):
-        faults += _cut(types, view, sides, single, length_us)
-    if stream.chance(TURNS):
+        faults += _partition_view(types, view, sides, single, length_us)
+    if stream.chance(SILENCE):
         turn_us = max(1_000, last_beginning_us(cast, model) // ROUNDS)
         faults += [
-            _turn_ends(protocol, view, turn_us * (view + 1), length_us) for view in range(ROUNDS)
+            _silence_primary(protocol, view, turn_us * (view + 1), length_us)
+            for view in range(ROUNDS)
         ]
     return with_faults(scenario, faults)
 
 
-def _in_time(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> list[Fault]:
+def _timed_partitions(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> list[Fault]:
     """Partition the ``single`` validators for a while; each side gets one copy of each twin."""
     stream = draw.stream
     if stream.chance(HIDDEN_DECISION):
@@ -106,9 +109,10 @@ def _in_time(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> l
 def _hidden_decision(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> list[Fault]:
     """Let one honest validator decide, and hide that from the next quorum.
 
-    A bare quorum works alone until one member decides; its other honest voters are then cut off or
-    crash. Later they meet the remaining validators and new copies of the twins. Only their locks
-    now protect the decision. One fixed partition never tests that, as only one side has a quorum.
+    At first, a minimal quorum is partitioned from the rest. As soon as one member (the decider)
+    commits, the quorum's other honest members crash or are isolated. They return in a second
+    partition, which has everyone except the decider. Only their locks on the block now prevent a
+    conflicting decision. A fixed partition can't test that, as only one side ever has a quorum.
     """
     stream, cast = draw.stream, draw.cast
     quorum = quorum_size(len(cast.ids), cast.protocol.fault_bound)
@@ -143,9 +147,9 @@ def _copies(sides: tuple[tuple[str, ...], ...], doubled: tuple[str, ...]) -> lis
     return faults
 
 
-def _turn_ends(protocol: Declaration, view: int, at_us: int, length_us: int) -> Fault:
-    """Make the primary of a view stop proposing. In Twins the leader changes with each round; here
-    a primary is replaced only if it does nothing."""
+def _silence_primary(protocol: Declaration, view: int, at_us: int, length_us: int) -> Fault:
+    """Drop the proposals of ``view`` from ``at_us`` on. In the paper the leader changes with each
+    round, but PBFT replaces a primary only if it fails to make progress."""
     return Mangle(type=protocol.proposal.TYPE, view=view, drop=True, at=at_us, for_=length_us)
 
 
@@ -172,7 +176,7 @@ def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
     return FAULTS[BYZANTINE](node=id_, behaviour="twins", groups=(*groups, others, others))  # type: ignore[call-arg]
 
 
-def _cut(
+def _partition_view(
     types: tuple[str, ...], view: int, sides: Sides, single: tuple[str, ...], length_us: int
 ) -> list[Fault]:
     """Return the faults that partition the unduplicated validators in one view."""

@@ -1,10 +1,17 @@
-"""Makes one *directed run*, which steers a consensus protocol towards a fork.
+"""Makes one *directed run*, which tries to steer a user's consensus protocol into a fork.
 
-The run is a sequence of network partitions, whose groups, lengths and options are chosen here.
-Lengths count *phases*: all messages of one kind, index and round. After a few interrupted
-partitions, one lasts until an honest node, the *first decider*, decides a value, the *incumbent*.
-Further partitions try to make another node decide a *rival*. The package's docstring has an
-example.
+A fork needs two honest nodes that decide different values at one log index. So the run is a series
+of network partitions. In each, only one *group* of validators exchanges messages:
+
+1. A few partitions are interrupted in mid-round, to leave locks and stale messages behind.
+2. One lasts until an honest node, the *first decider*, decides a value, the *incumbent*. Until
+   then,
+   the incumbent is the value that honest nodes supported last.
+3. Further partitions try to make another node decide a different value, a *rival*.
+
+A partition's length counts *phases*; a phase is all messages of one kind, such as a round's prepare
+votes. The ``kernel`` runs the nodes, the ``driver`` delivers their messages, and ``odds`` has the
+probabilities of all choices. The package's docstring has an example.
 """
 
 from __future__ import annotations
@@ -27,7 +34,8 @@ from scenarios.faults.byzantine import ALTER
 UNLIMITED: Final = 10**6
 """A number of phases, rounds or indexes that no run reaches."""
 FEW_ROUNDS: Final = 3
-"""Limit on the failed rounds of a partition that need not wait for the attacker's turn to lead."""
+"""The number of failed rounds after which a partition is given up, unless it should last until the
+attacker's turn to lead."""
 VIEW_CHANGE_PHASES: Final = 4
 """Maximum number of phases added to a partition for its view change, which seldom takes more."""
 MAX_BACKLOG: Final = 60
@@ -44,7 +52,8 @@ class InterruptedPartition(NamedTuple):
 
 
 def learn_normal_case(kernel: Kernel, profile: ProtocolProfile, choices: Choices) -> None:
-    """Run a started kernel without faults, and record the way to its decision in the profile."""
+    """Run the protocol without faults until it decides. Record in ``profile`` how many phases and
+    rounds that took, and which kinds of message it used."""
     driver = Driver(kernel, profile)
     partition = ActivePartition(Search(driver, choices), PartitionOptions())
     partition.run(MAX_PHASES, max_rounds=len(kernel.ids))
@@ -86,7 +95,7 @@ class DirectedRun:
         """Take steps until a check fails, or the run can't lead to a fork any more."""
         if self._forges and self._choices.chance(odds.CATCH_UP_PERCENT):
             self._search.attacker.prepare_catch_up()
-        # A forgery needs a template, and only a decision shows every normal-case message.
+        # Forgeries are edited copies of real messages, and a full decision supplies every kind.
         if self._seeks_decision or self._choices.chance(odds.WARM_UP_PERCENT):
             self._warm_up()
         self._search.node_faults.begin(self._allowed)
@@ -106,12 +115,14 @@ class DirectedRun:
         choices = self._choices
         depth = self._driver.profile.phases
         if choices.chance(odds.RANDOM_QUORUMS_PERCENT):
-            # In a DAG, an indirect decision takes twice the phases, and fetching blocks adds more.
+            # Allow three times the usual phases, since a DAG protocol may decide a block only
+            # through a later one, and must fetch missing blocks.
             length = choices.between(1, 3 * depth)
             self._run_partition(PartitionOptions(random_quorums=True), length, UNLIMITED)
         interruptions = 0 if self._seeks_decision else choices.pick(odds.INTERRUPTIONS_BEFORE)
         lengths = [choices.between(1, depth) for _ in range(interruptions)]
-        for phases in (*lengths, UNLIMITED, UNLIMITED):  # the first group may be unable to decide
+        # There are two unlimited attempts, because the first group may be unable to decide.
+        for phases in (*lengths, UNLIMITED, UNLIMITED):
             if self._goal.first_decider is None:
                 self._next_partition(phases)
 
@@ -119,7 +130,8 @@ class DirectedRun:
         choices = self._choices
         self._search.attacker.request_catch_up(first_decider)
         self._search.node_faults.after_first_decision()
-        # An interrupted partition may still decide its own value. The last one has just decided.
+        # Resume interrupted partitions without the first decider: each may still decide its own
+        # value. Skip the last one, which produced the first decision.
         others = [id_ for id_ in self._kernel.ids if id_ != first_decider.id]
         for partition in self._interrupted[:-1]:
             if not self._goal.is_over and choices.chance(odds.COMPLETE_PERCENT):
@@ -149,7 +161,7 @@ class DirectedRun:
             self._choose_backlog()
             self._prepare_attack(options)
         max_rounds = len(self._kernel.ids) + 1  # every validator gets a turn to lead
-        # If the incumbent can't advance, a few leaders show whether a rival can.
+        # If the incumbent is decided or its broadcasts are blocked, a few rounds test any rival.
         is_withheld = options.incumbent_broadcasts == 0 and goal.incumbent
         if (goal.first_decider is not None or is_withheld) and not options.forges:
             max_rounds = FEW_ROUNDS
@@ -199,7 +211,7 @@ class DirectedRun:
     def _choose_group(self) -> None:
         """Choose the next group: usually a quorum with the attacker, without the first decider."""
         choices, kernel, goal = self._choices, self._kernel, self._goal
-        # The group is a prefix of this list, so each later ordering overrides the earlier ones.
+        # The group is the first ``size`` ids, so each step below moves preferred ids to the front.
         ids = choices.shuffled(kernel.ids)
         if choices.chance(odds.LEAST_SUPPORT_PERCENT):
             ids.sort(key=lambda id_: self._driver.support(id_, goal.incumbent))
@@ -241,7 +253,7 @@ class DirectedRun:
             for process in driver.members:
                 if not process.is_byzantine:
                     continue
-                # A node that has decided has gone on to the next index, and helps no rival.
+                # A node that has decided works on the next index, so only a fresh twin can help.
                 if process.decided >= goal.index or self._choices.chance(odds.TWIN_PERCENT):
                     attacker.switch_to_twin(process.id)
         if options.forges and self._choices.chance(odds.UNPROMPTED_PERCENT):

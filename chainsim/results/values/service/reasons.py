@@ -1,7 +1,7 @@
 """The reason why the network was down or slow in some period, as a value and in words.
 
-``Reason("term-lost", nodes=("v1",))`` reads "v1 lost its term". Outputs decide by the fields and
-never parse the text, except for runs of old releases, which stored only the text.
+``Reason("term-lost", nodes=("v1",))`` reads "v1 lost its term" (as a Raft leader). Code that needs
+the reason reads the fields. Only runs of old releases, which stored just the text, must be parsed.
 """
 
 from __future__ import annotations
@@ -53,8 +53,8 @@ TEMPLATES: Final[dict[Kind, str]] = {
     "untraced": "no trace of {nodes}",
     "unrecorded": "no trace of a request of {subject}",
 }
-"""The wording of each kind, with verbs as ``[present|past]``. The other kinds have none beyond
-their ``states`` and ``elections``."""
+"""The wording of each kind, with verbs as ``[present|past]``. A kind without a template is
+described only by the reason's ``states`` and ``elections``."""
 _VERB: Final = re.compile(r"\[(\w+)\|(\w+)\]")
 _RECORDED: Final[dict[str, Kind]] = {
     "first election": "first-election",
@@ -63,7 +63,7 @@ _RECORDED: Final[dict[str, Kind]] = {
     "validators wait for the next round, as lost messages are not sent again": "next-round",
     "clients' windows are full (genesis.policies.request_window)": "windows-full",
 }
-"""The causes of releases up to 0.6.0 that outputs tell apart. Stored runs fix these strings."""
+"""Maps the texts that releases up to 0.6.0 stored to kinds. They must match exactly as stored."""
 
 
 class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -80,15 +80,17 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     elections: int = 0
     """The number of elections that failed during a change of leader."""
     outlasted_us: int = 0
-    """The leader's time-out, if the fsyncs of a quorum took longer during a change of leader."""
+    """If a change of leader was slow because a quorum's fsyncs took longer than the leader's
+    time-out: that time-out."""
     cut_by: tuple[int, ...] = ()
-    """The indexes of the faults that rule out service by stopping messages, sent or not."""
+    """The indexes of the faults that made service impossible by blocking links, even if no message
+    was sent over these links in the period."""
     ended_by: Trigger | None = None
     """The repair, restart or switch to a standby site that made service possible again, if any."""
     timeout_us: int = 0
     """If validators could serve again, but waited for a time-out that had doubled: its length."""
     cap: str = ""
-    """The setting that would have limited ``timeout_us``, if it is unset and would help."""
+    """The name of an unused setting that would have kept ``timeout_us`` shorter, as advice."""
 
     def __str__(self) -> str:
         return self.worded("; ")
@@ -101,6 +103,7 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
         for node, state in zip(self.nodes, self.states, strict=False):
             groups.setdefault(state, []).append(node)
         parts = [f"{names(ids)} {several if ids[1:] else one} {how}" for how, ids in groups.items()]
+        # Leave out "links were cut" if the nodes' states already say that they were cut off.
         if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
             template = _VERB.sub(r"\2" if is_over else r"\1", TEMPLATES.get(self.kind, ""))
             nodes = names(self.nodes)
@@ -126,5 +129,6 @@ NO_REASON: Final = Reason()
 def recorded_reason(cause: str) -> Reason:
     """The reason for a period of a stored run that has only the text of its cause."""
     if cause.startswith("first election") and cause not in _RECORDED:
-        return Reason("first-election", elections=1)  # the text goes on to failures or slow disks
+        # Longer texts went on to report failed elections or slow disks.
+        return Reason("first-election", elections=1)
     return Reason(_RECORDED.get(cause, "recorded"))

@@ -1,9 +1,10 @@
 """The notes that a reader needs to trust a stress test's ranking, in terminal and report.
 
-They report violated checks, figures that are only lower bounds, and harm that the ranking doesn't
-show. They also say how well the *screened* runs (quick estimates without consensus) agreed with the
-full runs that *confirmed* them. Money *escapes* if it settles although an authority's order, such
-as a freeze, would have stopped it without the outage.
+A stress test ranks outages by their harm; each *row* of the ranking is one run. The notes report
+violated checks, figures that are only lower bounds, and harm that the ranking doesn't show. They
+also say how well the *screened* runs (quick estimates without consensus) agreed with the full runs
+that *confirmed* them. Money *escapes* if it settles although an authority's order, such as a
+freeze, would have stopped it without the outage.
 """
 
 from __future__ import annotations
@@ -31,11 +32,11 @@ UNTRIED: Final[dict[Gap, str]] = {
     "bidding": "No outage lasts from an auction's first bid until its bidding ends, so add a start "
     "at {:%Y-%m-%d %H:%M}.",
 }
-"""Advice for each kind of harmful start that the test lacks; formatted with the missing time."""
+"""Advice if the test has no outage that starts at a typically harmful time, which fills the gap."""
 
 
 class Note(NamedTuple):
-    """Some sentences. Those with the tone ``good`` only explain the method."""
+    """One note. Those with the tone ``good`` are no warnings, and only explain the method."""
 
     tone: Tone
     text: str
@@ -46,7 +47,7 @@ class Note(NamedTuple):
 
 
 def notes(ranking: Ranking) -> Iterator[Note]:
-    """Yield the violations, the gaps in the figures, and the method."""
+    """Yield all notes: violated checks first, then warnings, then explanations of the method."""
     rows = ranking.orders[ranking.assets[0]]
     for verdict, harm in (("UNSAFE", "safety"), ("STALLS", "liveness")):
         if broken := [row for row in rows if row.verdict == verdict]:
@@ -81,7 +82,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
 
 
 def _escapes(ranking: Ranking) -> Iterator[Note]:
-    """Warn of money that escaped an order. Such an outage may hold up nothing, and so rank last."""
+    """Warn of money that escaped an order. The outage may delay nothing, and so rank last."""
     for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
         values = [(row.money.amount(asset, ESCAPED) or 0, row) for row in ranking.rows]
         largest, worst = max(values, key=lambda pair: (pair[0], not pair[1].is_screened))
@@ -208,7 +209,7 @@ def _is_misranked(ranking: Ranking, row: RunRow) -> bool:
     estimate = row.estimate or row.money
     for asset in ranking.assets:
         error = abs(_error(ranking.figure, asset, estimate, row.money))
-        # Latencies decide whether a payment at the very edge of an outage is held up.
+        # Allow 1 % of the held-up value: a payment at an outage's edge may fall on either side.
         tolerance = (ranking.value(row, asset) or 0) // 100 if ranking.figure == HELD_UP else 0
         if error > tolerance:
             return True
@@ -226,12 +227,12 @@ def _error(name: str, asset: str, estimate: Money, full: Money) -> int:
 
 
 def _errors(estimate: Money, full: Money) -> Iterator[str]:
-    """Describe each error of an estimate by its size, since both amounts may round alike."""
+    """Describe each error of an estimate as a difference; two rounded amounts might look equal."""
     for asset, money in {
         asset: totals for totals in (estimate, full) for asset in totals.assets
     }.items():
         for name in MONEY_FIGURES:
-            # The two parts of failed and late value stand for their sum.
+            # Skip ``BY_MONEY``, the sum of failed and late value, as each part is listed itself.
             if name != BY_MONEY and (error := _error(name, asset, estimate, full)):
                 metric = METRICS[name]
                 size = (

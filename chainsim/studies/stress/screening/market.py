@@ -1,12 +1,13 @@
-"""Runs a scenario's business on one ledger, without nodes, consensus, hashes or checks.
+"""Runs a scenario's payments and trades on one ledger, without nodes, consensus, hashes or checks.
 
 A stress test uses this to *screen* an outage: to estimate its cost quickly. The *plan* lists the
-transactions (*steps*) with their times, and the real *dispatcher* decides when each is sent. Two
-values stand in for the network: a ``Pace`` says how long messages and blocks take, and an
-``OutageSchedule`` says when clients can't be served.
+transactions (*steps*) with their times. As in a full run, the *dispatcher* sends them, and holds
+back a step that must wait for earlier ones. Two values stand in for the network: a ``Pace`` says
+how long messages and blocks take, and an ``OutageSchedule`` says when clients can't be served.
 
 A sent request waits until it could have reached a block, then enters the pool, and is executed with
-the next block. Its result returns to the dispatcher as an event.
+the next block. Its result returns to the dispatcher as an event. The subclass ``FastMarket`` adds a
+fast path for simple payments.
 """
 
 from __future__ import annotations
@@ -65,7 +66,8 @@ class Market:
     """
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
-        """``setup`` is the scenario's simulation without faults, which is never run."""
+        """``setup`` is a full simulation without faults. It only supplies the plan, keys and
+        settings, and is never run."""
         context, scenario = setup.context, setup.scenario
         self._setup: Final = setup
         self._pace, self._schedule = pace, OutageSchedule()
@@ -76,7 +78,7 @@ class Market:
         self._dispatcher: Final = new_dispatcher(setup, context, has_nodes=False)
         self._steps: Final = list(new_steps(setup))
         self._logged = self._steps
-        """The steps that have rows in the table of requests."""
+        """The steps that ``requests`` lists. ``FastMarket`` removes its payments from them."""
         self._times_us: Final = [*(step.at_us for step in setup.plan), NEVER_US]
         self._recorder: Final = Recorder()
         self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
@@ -99,14 +101,18 @@ class Market:
         """A heap of (time, serial number, event)."""
         self._waiting: Final[list[Waiting]] = []
         self._pool: Final = Mempool(per_client_limit=maxsize, total_limit=maxsize)
-        """A validator's pool, which takes turns among the clients. It has no limit, because clients
-        send again what a real one has no room for."""
+        """The mempool, which serves the clients in rotation. It is unlimited, because a client
+        would only resend a request that a full mempool had dropped."""
         self._clients: Final = {party: client for client, party in setup.clients.items()}
         self._numbers: Final = Counter[NodeId]()
+        """The number of each client's latest request."""
         self._due = 0
         """The number of steps that have become due, which is also the index of the next."""
-        self._unanswered = self._block_us = self.now_us = 0
-        """The number of open requests, the time of the last block, and the current time."""
+        self._unanswered = 0
+        """The number of requests that were sent and have no result yet."""
+        self._block_us = 0
+        """The time of the last block."""
+        self.now_us = 0
 
     @property
     def is_quiet(self) -> bool:
@@ -114,7 +120,7 @@ class Market:
         return not (self._unanswered or self._dispatcher.held)
 
     def disturb(self, schedule: OutageSchedule) -> None:
-        """Follow ``schedule`` from now on; none of its changes may lie in the past."""
+        """Apply the outages in ``schedule`` from now on. None may have begun already."""
         self._schedule = schedule
         self._holds.clear()
         for change in schedule.changes:
@@ -167,8 +173,11 @@ class Market:
         more_steps: Sequence[RequestRow] = (),
         more_rows: Sequence[Movement] = (),
     ) -> tuple[Requests, SettlementTable]:
-        """The requests and the ``wanted`` settlements, as if the run ended in its present state.
-        ``more_steps`` and ``more_rows`` are requests and obligations that are in no block."""
+        """Return the tables of requests and of settlements, as if the run ended now.
+
+        ``wanted`` filters the settlements. ``more_steps`` and ``more_rows`` are extra rows for the
+        two tables, for payments that took the fast path and so were not logged.
+        """
         requests = self.requests()
         planned = [*requests.planned, *more_steps]
         requests = replace(requests, away=self._schedule.away, planned=planned)
@@ -178,7 +187,8 @@ class Market:
         )
 
     def turns(self) -> Turns:
-        """The periods in which steps only waited for their turn behind absent parties."""
+        """Return the periods in which the dispatcher held steps back only because an earlier step's
+        sender was unavailable. Real parties wouldn't wait so, so these delays count as no harm."""
         schedule = self._schedule
         halts = schedule.halts
         # The time that it took to replace a dead leader counts as a halt.
@@ -193,10 +203,10 @@ class Market:
         self._post(alarm)
 
     def withhold(self, _client: NodeId, _now_us: int) -> None:
-        """Do nothing, because only a full run counts what each fault has touched."""
+        """Do nothing. A full run would count the step as affected by the client's fault."""
 
     def report(self, _run: VerbRun) -> None:
-        """Do nothing, because screening measures money, and judges no verb."""
+        """Do nothing. A full run would check the outcome of a multi-transaction action here."""
 
     def note(self, record: Note) -> None:
         self._note_hold(record)
@@ -215,12 +225,13 @@ class Market:
         heappush(self._waiting, Waiting(ready_us, next(self._order), request))
         self._unanswered += 1
         sent = records.Submitted(now_us, client, number, request.digest)
-        if isinstance(request, Request):  # the fast path's payments are in no table
+        if isinstance(request, Request):  # ``FastMarket`` passes stand-ins, which aren't logged
             self._recorder.detail(sent)
         drive(self._dispatcher, self, sent)
 
     def _on_due(self, _until_us: int) -> None:
-        """Send or hold the next step. No event comes before ``_until_us``."""
+        """Give the next step to the dispatcher. ``_until_us``, the time of the next event, is for
+        ``FastMarket``, which handles many steps at once."""
         self._due += 1
         drive(self._dispatcher, self, Due(self.now_us, self._steps[self._due - 1]))
 

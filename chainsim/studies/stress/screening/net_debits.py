@@ -1,9 +1,12 @@
-"""Books many blocks of payments at once, without losing the largest net debits among them.
+"""Updates the audit for many blocks of payments at once, without losing the peaks of net debit.
 
-A party's *net debit* is what it has paid minus what it has received on a day. The ``Audit`` keeps
-its own *books* of all balances, from which the peak of each net debit is measured. ``FastMarket``
-settles payments without receipts for it. So this module remembers each payer's lowest balance, and
-later gives the audit two made-up receipts: one down to the lows, and one to the present balances.
+A party's *net debit* is what it has paid minus what it has received on a day. Its peak is measured
+from the balances that the ``Audit`` keeps (its *books*), which normally follow the ledger's
+receipts.
+
+For speed, ``FastMarket`` settles payments without making receipts. So this module remembers each
+payer's lowest balance, and later gives the audit two made-up receipts. If a balance went from 100
+to 20 to 70, they post -80 and +50, and the audit sees both the peak and the right final balance.
 """
 
 from __future__ import annotations

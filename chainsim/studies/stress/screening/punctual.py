@@ -1,9 +1,11 @@
 """Sums up the *punctual* payments: those that are on time both with and without an outage.
 
-``fast_estimates`` keeps these sums instead of a table row for each such payment. A punctual payment
-can still be *delayed*, if it settles more than a tolerance after its planned time. It is *held up*
-if it settles more than that tolerance later than in the *undisturbed* run, the one without faults.
-A payment's ``source`` is (account, asset), and its ``step`` is its index in the plan.
+A stress test estimates many outages, and most payments are unharmed by each. For speed,
+``fast_estimates`` keeps only sums of these, instead of a table row for each.
+
+A payment that meets its deadline can still be *delayed*: it settles more than a tolerance after its
+planned time. It is *held up* if it settles more than that tolerance later than in the *undisturbed*
+run, the one without faults. Its ``source`` is (account, asset), and ``step`` its index in the plan.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ class _Sums(msgspec.Struct):
     count: int = 0
     value: int = 0
     waited: int = 0
-    """The sum of value times delay."""
+    """The sum of value times delay, for the value-weighted mean delay."""
 
 
 class Punctual:
@@ -46,7 +48,7 @@ class Punctual:
         """The wait of each payment that the outage held up."""
 
     def copy(self) -> Punctual:
-        """A copy of the sums of a run without faults."""
+        """Return a copy without ``waits``, in which one outage's changes can be applied."""
         other = Punctual(self._tolerance_us)
         other._sums.update((key, copy(sums)) for key, sums in self._sums.items())
         other._delayed.update(self._delayed)
@@ -84,7 +86,7 @@ class Punctual:
         self._delayed.pop(payment.step, None)
 
     def added_to(self, totals: Iterable[Line]) -> list[Line]:
-        """Add these payments to ``totals``, which has a line for each asset and lacks them."""
+        """Return ``totals``, the other settlements' sums by asset, with these payments added."""
         lines = {line.asset: line for line in totals}
         for (asset, _), sums in self._sums.items():
             if punctual := Sum(sums.count, sums.value):
@@ -113,7 +115,8 @@ class Punctual:
         )
 
     def equivalent_rows(self) -> Iterator[Movement]:
-        """Yield a few rows with the same value and the same mean delay as these payments."""
+        """Yield a few stand-in rows with the same total value and mean delay as these payments, for
+        code that computes its figures from rows."""
         for (asset, is_urgent), sums in self._sums.items():
             if not sums.value:
                 continue

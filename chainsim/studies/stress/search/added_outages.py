@@ -1,7 +1,7 @@
-"""Adds each target's worst starts to the outages of a stress test.
+"""Finds the worst time for each outage of a stress test to start, and adds it to the test.
 
-A stress test takes down each *target* (a bank, a city, ...) from the same regular starts, its
-*grid*. The worst start usually lies between those, so it is searched for in two stages:
+A stress test takes down each *target* (a bank, a city, ...) at the same regular start times, its
+*grid*. The worst *start* usually lies between those, so it is searched for in two stages:
 
 - ``worst.finalists`` narrows the starts down with *sketches*, rough runs of the payment queue.
 - This module *screens* the finalists (runs the ledger without consensus), and keeps the worst.
@@ -54,8 +54,8 @@ class OutageSearch:
         self._journal: Final = journal
         self._jobs: Final = jobs
         self._report: Final = report
-        # Sketches and screening measure only money, so another ranking is searched by held-up
-        # value.
+        # The estimates measure only money. If the test ranks by another figure, search by the
+        # largest value that the outage holds up.
         self._figure: Final = variants.figure if variants.figure in MONEY_FIGURES else HELD_UP
         self.sketched = 0
         """The number of starts that were tried under the first remedy."""
@@ -125,8 +125,8 @@ class OutageSearch:
         beyond_budget = dict.fromkeys(shortlist.beyond_budget)
         if shortlist.to_screen:
             reliable, racing = self._screen_finalists(screening, faults, shortlist)
-            # The racing starts are too many to run in full. They compete only with each other, so
-            # that an estimate which is too high displaces no reliable one.
+            # Racing starts are too many to simulate in full, so their estimates are used too. They
+            # are ranked separately, so that an overestimate can't displace a reliable start.
             for rows in filter(None, (reliable, racing)):
                 picks.update(dict.fromkeys(self._winning_picks(rows, shortlist)))
             # An unreliable estimate doesn't rule a start out, so it still counts as untried.
@@ -155,8 +155,8 @@ class OutageSearch:
         racing: dict[int, RunRow] = {}
 
         def targets_done() -> int:
-            # Targets without sketches are not yet reported as finished. They are screened together,
-            # so they count in proportion to the finished runs.
+            # For progress reports. Sketching has reported its targets already. The others are
+            # screened together, so they count as done in proportion to the finished runs.
             return shortlist.unsketched * (len(reliable) + len(racing)) // len(tasks)
 
         def keep(rows: dict[int, RunRow], number: int, row: RunRow) -> None:
@@ -169,7 +169,7 @@ class OutageSearch:
         return reliable, racing
 
     def _winning_picks(self, rows: Mapping[int, RunRow], shortlist: Finalists) -> list[Pick]:
-        """Rank screened finalists, given by their index, and return those that the test needs."""
+        """Rank the screened finalists, keyed by index, and return the winners' picks."""
         pick_of = {_label(number): pick for number, pick in enumerate(shortlist.to_screen)}
         outages = {label: PlannedOutage(target=target) for label, (target, _) in pick_of.items()}
         ranking = Ranking(self._figure, [rows[number] for number in sorted(rows)], outages=outages)
@@ -177,15 +177,14 @@ class OutageSearch:
 
 
 def _label(number: int) -> Point:
-    """Identify a finalist's run. It is never shown, so a number stands in for its overrides."""
+    """A unique key for a finalist's run. It is never shown, so a number suffices."""
     return (str(number),)
 
 
 def _winning_rows(ranking: Ranking, counts: Mapping[Target, int]) -> Iterator[RunRow]:
-    """Yield each target's worst run and largest failure, and the runs that the findings would
-    quote.
+    """Yield each target's worst run and largest failure, and the runs that the report would cite.
 
-    A target in ``counts`` keeps that many worst runs, since its estimates are only upper bounds.
+    If a target's estimates are only upper bounds, ``counts`` says how many of its worst to keep.
     """
     for asset in ranking.assets[:MAX_ASSETS]:  # the findings cover no more assets
         winners: list[RunRow | None] = []

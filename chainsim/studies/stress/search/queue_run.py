@@ -1,9 +1,10 @@
 """Carries out the steps of a sketch on the ledger's payment queue.
 
-A *sketch* (see ``sketch``) is a rough, fast run of an outage, which serves to compare its possible
-starts. It has two kinds of step: payments go through the real rules of the queue, and all other
-business repeats the changes of balances that it made in the run without faults. A step's *position*
-is its index among all steps, and a ``Holding`` is an (account, asset).
+A *sketch* (see ``sketch``) is a rough, fast run of an outage. A stress test makes many, to find the
+worst time for the outage to start. There are two kinds of step. A payment goes through the real
+rules of the queue. Any other business is a ``Move``, which only repeats the changes of balances
+that it made in the run without faults. A step's *position* is its index among all steps, and a
+``Holding`` is an (account, asset).
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
 """Follows the chain and derives every obligation, as a row of the table of settlements.
 
-An obligation is a coupon, redemption, allotment, agreed trade or queued payment. Its *ending* says
-whether it settled, expired or was cancelled, and when.
+An obligation is a coupon, redemption, allotment, agreed trade or queued payment. Its row is a
+``Movement``, whose *ending* says whether it settled, expired or was cancelled, and when. An *offer*
+is an issuer's sale or buy-back, in which investors' orders reserve what they would give.
 
 Holdings, entitlements and allotments come from ``Books``, the copy of the ledger's state that the
 money checks (the *audit*) keep. Receipts tell when each obligation ended; ``_HANDLERS`` has a
-method for each type of receipt.
+method for each type of receipt. ``Blocking`` marks the rows that an authority's order has stopped.
 """
 
 from __future__ import annotations
@@ -38,7 +39,8 @@ _EXPIRED: Final = Ending("expired")
 
 
 class Register:
-    """Tracks who owes what by when, and reports what it settles to the check ``obligations``."""
+    """Tracks who owes what by when. It also tells the check ``obligations`` which cash each receipt
+    should have moved."""
 
     def __init__(
         self, suite: CheckSuite, planned_us: Callable[[Digest], int | None] = lambda _request: None
@@ -61,9 +63,9 @@ class Register:
         """The cash movements of the obligations that the current receipt settles."""
         self.ended: Final[list[Movement]] = []
         self._trades: Final[dict[str, tuple[Trade, Movement]]] = {}
-        """Open trades by id. Their deadlines are on ``Books.clock_us``."""
+        """Open trades by id."""
         self._payments: Final[dict[str, Movement]] = {}
-        """Queued payments by id. Their deadlines are on ``Books.clock_us``."""
+        """Queued payments by id. Here and in ``_trades``, deadlines exclude the ledger's pauses."""
         self._allotments: Final[dict[str, dict[int, Movement]]] = {}
         """The open allotments, keyed by auction and bid number."""
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
@@ -72,7 +74,7 @@ class Register:
             self._inherit()
 
     def _inherit(self) -> None:
-        """Take over the obligations that were open when the predecessor chain was retired."""
+        """Take over the open obligations of the earlier chain from whose state this one starts."""
         books = self._books
         if books.today:
             self._today, self.opened[books.today] = books.today, 0
@@ -93,7 +95,7 @@ class Register:
         moves = receipt.postings or receipt.type == NETTING
         if not handler and (receipt.type in WITHOUT_OBLIGATION or not moves):
             return
-        # Not the block's own time: a block may be proposed before an outage and decided after it.
+        # Use the time of execution: a block's timestamp may precede an outage that delayed it.
         self._now_us, self._cash = record.at_us, Cash()
         self._request = request.digest if request else b""
         if handler:
@@ -107,8 +109,8 @@ class Register:
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
     def rows(self, today: date | None, ended: Iterable[Movement] | None = None) -> list[Movement]:
-        """All obligations and proposed trades up to ``today``, without outcomes. If given,
-        ``ended`` replaces those that have ended."""
+        """Return all obligations and proposed trades up to ``today``, not yet judged as on time or
+        late. The argument ``ended``, if given, is used in place of ``self.ended``."""
         groups: list[Iterable[Movement]] = [
             self.ended if ended is None else ended,
             issuer.outstanding(self._books, today) if today else (),
@@ -140,7 +142,7 @@ class Register:
         for account, amount in row.amounts.items():
             if row.kind != "refund":
                 cash.pay(*row.sides(account), currency, amount or 0)
-            if is_reserved:  # by a subscription
+            if is_reserved:  # the investor's order in an offer had reserved this cash
                 cash.unreserved[account, currency] += amount or 0
             for leg in row.deductions(account):
                 cash.pay(*leg)
@@ -160,6 +162,7 @@ class Register:
             self._pay_holders(receipt)
 
     def _end_shares(self, offer: Offer) -> None:
+        """Record the parts of an offer's orders that have just settled, lapsed or been refunded."""
         for row in offers.of_shares(self._books, offer, offer.ended, self._today):
             self._end(row, row.ending or _SETTLED)
         offer.ended.clear()
@@ -195,7 +198,8 @@ class Register:
         self._cash.is_legacy = auction is not None and not auction.cum.binds
         for number, row in self._allotments.pop(body.auction, {}).items():
             paid = bid_result(results, number)
-            if isinstance(paid, int):  # earlier rules may take more or less than was allotted
+            # Record the real payment, since old rules versions may take another amount.
+            if isinstance(paid, int):
                 self._end(row)
                 self.ended[-1] = replace(self.ended[-1], amounts=dict.fromkeys(row.amounts, paid))
             else:
@@ -217,7 +221,8 @@ class Register:
         id_ = body.id if body else dict(receipt.data)["dvp"]
         if id_ in self._trades:
             trade, row = self._trades.pop(id_)
-            leg = deals.leg_of(trade.delivery)  # cash in an exchange, and after a redemption
+            # The delivery is cash in a currency trade, or if the bond was redeemed meanwhile.
+            leg = deals.leg_of(trade.delivery)
             if leg.asset in self._books.genesis.currencies:
                 self._cash.pay(*leg)
                 row = replace(row, goods=replace(row.goods, legs=dict.fromkeys(row.amounts, leg)))
