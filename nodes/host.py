@@ -182,7 +182,7 @@ class EffectHost:
         # One fsync runs at a time. Writes that arrive meanwhile share the next one, so a busy node
         # doesn't pay for an fsync per vote.
         disk = self._disk
-        if disk.appended != disk.started == disk.synced:
+        if disk.appended != disk.started == disk.synced:  # new writes exist, and no fsync runs
             return disk.start()
         return 0
 

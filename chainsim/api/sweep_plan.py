@@ -42,7 +42,8 @@ from scenarios.user_code.users_checks import reads_consensus
 
 MAX_VALIDATORS: Final = 512
 TRIAL_SEEDS: Final = 200
-"""A fault kind counts as impossible if this many seeds don't draw it, although it is requested."""
+"""The number of seeds that are tried before concluding that no requested fault kind can be
+drawn."""
 
 
 class Plan(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,15 +64,16 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     stop_on_failure: bool = False
     resume: bool = False
     sizes: str | None = None
-    """Separated by commas, like ``kinds`` and ``behaviours``."""
+    """The numbers of validators to try, separated by commas, as ``kinds`` and ``behaviours``
+    are."""
     kinds: str | None = None
     behaviours: str | None = None
     shrink: bool = True
     spec: bool | None = None
-    """Whether runs are checked against PBFT's specification; None: if it applies."""
+    """Whether runs are checked against PBFT's specification. None: only if the protocol is PBFT."""
     regressions: bool = False
     worst: str | None = None
-    """The figure to make worst."""
+    """The name of a result figure; the sweep then searches for the attack that makes it worst."""
     attackers: str | None = None
     """The number of validators that attack, or their ids separated by commas."""
     no_evidence: bool = False
@@ -94,10 +96,12 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
         strategy=plan.strategy,
         model=restricted(model, plan.sizes, plan.kinds, plan.behaviours, fixed_size=fixed_size),
         stop_on_failure=plan.stop_on_failure,
+        # A strategy with feedback learns from earlier seeds, so it needs to know the first one.
         origin=plan.first if strategy.feedback else 0,
         digests=plan.twice,
         fail_late=plan.fail_late,
-        # The checks to add to the usual ones: those against PBFT's specification.
+        # Extra checks against PBFT's specification. `judges` has them if they apply; `specified`
+        # refuses if they don't.
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),
     )
     if plan.worst is not None:
@@ -172,7 +176,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
 
 
 def _require_unit(asset: str, base: Scenario) -> None:
-    """Raise ``Refused`` unless the faults' harm in ``asset`` has a total of its own."""
+    """Raise ``Refused`` unless harm is totalled in ``asset``, and not converted to another one."""
     genesis = cheap_genesis(base)
     known = (*genesis.currencies, *(series.id for series in genesis.series))
     known_names("--worst", asset, known)
@@ -227,7 +231,7 @@ def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None
 
 def _draws_requested_kind(job: Job) -> bool:
     strategy, requested = STRATEGIES[job.strategy], set(job.model.kinds)
-    if not strategy.hits_all_nodes:  # it has few kinds, and may choose its faults while it runs
+    if not strategy.hits_all_nodes:  # it may pick faults during the run, so use its declared kinds
         return not requested.isdisjoint(strategy.kinds(job.base, job.model))
     # What is possible depends on the parties, the size and the fault budget, so try it.
     for seed in range(TRIAL_SEEDS):

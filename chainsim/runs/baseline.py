@@ -20,8 +20,8 @@ BESIDE: Final = "expect.beside=undisturbed"
 """The override that asks for the comparison."""
 
 BaselineUse = Literal["own", "shared", "unread"]
-"""How a simulation gets its baseline: it runs its own, takes it from ``SHARED``, or does without,
-because the caller reads no comparison."""
+"""How a simulation gets its baseline. "own": it runs the baseline itself. "shared": it takes it
+from ``SHARED``. "unread": it has none, because the caller won't look at the comparison."""
 
 
 def undisturbed(scenario: Scenario) -> Scenario:

@@ -115,7 +115,8 @@ class Simulation(Setup):
         self._follows_turns: Final = hostile is None and can_turn
         """Whether a validator is honest until a fault turns it, or is classified in advance."""
         if self._follows_turns:
-            # Scheduled clock errors are judged together and in advance, not when each begins.
+            # Validators whose clocks the faults will set too far apart count as faulty from the
+            # start, because that depends on all clock faults together.
             hostile = frozenset(clocks_apart(scenario))
             # Subscribers are called in order. Subscribing first updates the roster before any
             # check reads it.
@@ -155,8 +156,8 @@ class Simulation(Setup):
         connect_dispatcher(
             self, self.context, recorder, self.measurement.service.absences.users.add
         )
-        # Nodes with a standby site get their own view of who can be served. If they shared the
-        # measurement's, measuring a run could change it.
+        # The switch to a standby site depends on which nodes can be served. It gets its own tracker
+        # for that: if it shared the measurement's, measuring a run could change the run.
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -173,19 +174,22 @@ class Simulation(Setup):
             were_arrivals_recorded = bool(self.recorder.arriving)
             self.context.roster.turn(record.at_us, record.nodes)
             if self.recorder.arriving and not were_arrivals_recorded:
-                # A check now follows messages, which the senders' cached routes would bypass.
+                # A check has just begun to watch arriving messages. The senders' cached routes
+                # don't report arrivals, so drop them.
                 for host in self.world.network.hosts.values():
                     host.forget_latencies()
 
     def can_add(self, fault: Fault) -> bool:
-        """Whether the checks and the plan of this run stay valid with a further, future fault."""
+        """Whether a future fault can be added to this run, or needs a new simulation because the
+        checks or the planned transactions would have been set up differently."""
         # In a large market, an idle party has a client from the start only if a fault names it.
         clients = active_parties(replace(self.scenario, faults=(fault,)), ())
         if fault.kind in LASTING or not all(map(self.starts_with_client, clients)):
             return False
         if not (isinstance(fault, ByzantineFault) and self._follows_turns and fault.when is None):
             return not (fault.makes_hostile() or isinstance(fault, ClientFault))
-        # A coalition's refusal to sign the removal of a member is part of the plan.
+        # Colluding validators refuse to sign the removal of one of their own. That changes the
+        # signers of a planned VALIDATOR_UPDATE, so none may be pending.
         upcoming = (step.type for step in self.plan if step.at_us > self.world.now_us)
         return not (fault.traits.DEFENDS_MEMBERS and "VALIDATOR_UPDATE" in upcoming)
 
@@ -281,8 +285,8 @@ class Simulation(Setup):
         return not (awaits_election(self.world, connectivity.is_cut) and connectivity.quorums())
 
     def _holds_faked_request(self) -> bool:
-        """Whether honest validators may yet execute a request whose client no longer waits,
-        because a coalition has faked its result."""
+        """Whether a request is still pending at honest validators although its client has stopped
+        waiting, because colluding validators sent it a forged result."""
         attacks = (
             fault.traits for fault in self.scenario.faults if isinstance(fault, ByzantineFault)
         )

@@ -115,6 +115,7 @@ class HostBase:
     def __init__(self, world: Environment[Any], spec: NodeSpec) -> None:
         instance = len(world.hosts)
         self.instance: Final = instance
+        """The host's index in the world. Unlike ``id``, it differs between two copies of a node."""
         self.id: Final = spec.id
         self.kind: Final[Kind] = spec.kind
         self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
@@ -122,16 +123,18 @@ class HostBase:
         """The city in which the node starts; ``city`` is where it is now."""
         self.standby: Final = spec.standby
         self.spare_city = spec.standby.city if spec.standby else ""
-        """The city of the site that is not in use, if there is one. A move swaps the cities."""
+        """The city of the site that is not in use, if any. A switch of sites swaps it with
+        ``city``."""
         self.entry_nodes: Final = spec.entry_nodes
         self.keys: Final = spec.keys
         self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
         """The ``sender`` of the node's own messages; for a client, its party."""
+        # An event id packs the scheduling host, a counter and the receiver into one integer.
         self.id_base: Final = instance << INSTANCE_SHIFT
         self.packed: Final = instance << RECEIVER_SHIFT
         """This host's index, shifted to the receiver's bit position in an event id."""
         self.word: Final = instance - 1
-        """Which of the random numbers drawn for a broadcast belongs to this host as a receiver."""
+        """A broadcast draws one random word for each receiver; this is the index of this host's."""
         self.last_event = self.id_base
         """The id of the last event that this host scheduled; it survives restarts."""
         self.heap: Final = world.scheduler.heap
@@ -141,14 +144,17 @@ class HostBase:
         self.resumed_us = 0
         """End of the last pause. Waiting during a pause is not queueing delay."""
         self.begun_us = 0
-        """Start of the CPU work whose effects aren't released yet."""
+        """When the CPU began its current work, whose messages and writes are still held back."""
         self.clock: Clock | None = None
         """The local clock; None if it shows virtual time."""
         self.disk = Disk(spec.id, spec.formats)
         self.promised: Final = PromiseLog(self.disk)
+        """What the replica had committed itself to at each disk write, to check it after a
+        crash."""
         self.fsync_factor_ppm = PPM
         """The duration of an fsync, relative to normal speed."""
         self.fsync_recoveries: Recoveries = ()
+        """(end time, slow-down factor) of each fault that slows the disk."""
         self.fsyncs_slowed_by: tuple[Touched, ...] = ()
         """Effect counters of the faults that slow the disk."""
         self.disk_watched = False
@@ -159,6 +165,7 @@ class HostBase:
         self.disk_meter: Final = Meter(self.id, "disk", timeout_us, emit)
         # Network state, kept here to save a look-up per message.
         self.occurrences: Final = Occurrences()
+        """Counts how often this host has sent each message to each receiver."""
         self.machine: Final = world.settings.machine(spec.id)
         self.ns_per_kbyte: Final = ns_per_kbyte(self.machine.network.bandwidth)
         """The time that the network card takes to send 1,000 bytes; 0: no limit."""
@@ -166,6 +173,7 @@ class HostBase:
         if downlink_bps := self.machine.network.downlink:
             self.downlink = Downlink(downlink_bps, Meter(self.id, "downlink", timeout_us, emit))
         self.card_free_ns = 0
+        """The time at which the network card has sent all that is queued."""
         self.send_queue: Final = SendQueue()
         self.rules: dict[int, tuple[LinkRule, ...]] = {}
         """Receiver's instance -> the rules of the faults on the link to it."""
@@ -173,6 +181,8 @@ class HostBase:
         """Receivers of a broadcast -> the precomputed links to them."""
         self.targets: Final[dict[str, Target]] = {}
         self.last_to: tuple[NodeId, ...] | None = None
+        """The receivers of the latest broadcast. With ``last_plan``, it saves a look-up in
+        ``plans``."""
         self.last_plan: Any = None
 
     def push(

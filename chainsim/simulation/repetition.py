@@ -1,8 +1,8 @@
 """Keeps a run's statistics right when idle time is skipped.
 
-An idle network repeats the same messages in every period. ``skipping`` simulates one period as a
-sample, and jumps over the following ones. This module counts the sample's messages and work once
-more for each skipped period.
+An idle network repeats the same messages in every period. The module ``skipping`` simulates one
+period as a *sample*, and jumps over the following ones. This module adds the sample's message
+counts and busy times to the statistics once for each skipped period.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class Totals(NamedTuple):
 
     at_us: int
     counts: list[dict[Any, int]]
-    """The counts of sent messages, followed by those of other events."""
+    """Copies of ``Repetition._counters``; the first counts the sent messages."""
     busy_us: list[int]
     """The busy times of all validators' resources."""
 
@@ -39,7 +39,8 @@ class Repetition:
         """The detailed records of the sampled period, if anyone subscribes to them."""
         self._is_recording = False
         self._added: Final[tuple[Counter[Any], Counter[Any]]] = Counter(), Counter()
-        """The sent and the dropped messages of ``add_broadcasts``, which no sample includes."""
+        """The (sent, dropped) counts from ``add_broadcasts``. ``totals`` subtracts them, so that
+        they aren't repeated as part of a sample."""
 
     def listen(self) -> None:
         """Subscribe to the detailed records that other subscribers already want."""
@@ -67,7 +68,8 @@ class Repetition:
         return Totals(now_us, counts, [meter.busy_us for meter in self._meters()])
 
     def repeat(self, first: Totals, last: Totals, since_us: int, times: int) -> None:
-        """Count what happened between two totals ``times`` times more, from ``since_us`` on."""
+        """Add the sample between ``first`` and ``last`` to the statistics ``times`` times, for the
+        skipped time that begins at ``since_us``."""
         for counter, before, after in zip(self._counters(), first.counts, last.counts, strict=True):
             for key, count in after.items():
                 counter[key] += times * (count - before.get(key, 0))
@@ -89,7 +91,8 @@ class Repetition:
         since_us: int,
         until_us: int,
     ) -> None:
-        """Count a client's skipped broadcasts; ``repeats`` has their number for each request."""
+        """Count the retransmissions that a client would have broadcast in skipped time. ``repeats``
+        pairs each request with its number of retransmissions."""
         network, recorder = self._world.network, self._world.recorder
         total, cause = sum(times for _, times in repeats), network.RECEIVER_DOWN
         down = [id_ for id_ in receivers if not network.hosts[id_].up]
@@ -112,6 +115,8 @@ class Repetition:
             recorder.detail(Repeated(until_us, "", since_us, times, records))
 
     def _counters(self) -> list[dict[Any, int]]:
+        """All live counters that grow in idle time: of traffic, and of the active faults'
+        effects."""
         network = self._world.network
         touched = [window.touched for window in self._faults.active]
         effects = (fault.counts for fault in touched)

@@ -1,4 +1,8 @@
-"""The settings of the simulated world: a scenario's hardware tables, and derived values."""
+"""The settings with which the simulator builds its *world*: the nodes and the network between them.
+
+Most come from the scenario. Several control the skipping of idle time: while nodes only repeat
+their periodic messages, the simulator jumps ahead instead of simulating each message.
+"""
 
 from __future__ import annotations
 
@@ -46,26 +50,25 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
     estimates_from_us: int | None = None
-    """The time from which idle time is skipped even where that is only an estimate: on unreliable
-    links, under Byzantine validators, and for users' protocols (``chainsim.Node``). None: never,
-    and all votes for empty blocks are simulated."""
+    """The time from which idle time is also skipped where the result is only approximate: with
+    unreliable links, Byzantine validators or a user's protocol. None means never; the votes for
+    empty blocks are then all simulated too."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000
-    """The time for which the network must serve others before a waiting client counts as absent."""
+    """A client that waits this long while the network serves others counts as absent."""
     client_queue: int = DEFAULT_LIMITS.client_queue
-    """The number of unsigned submissions that a client can keep."""
+    """The number of transactions that a client can queue before it signs and sends them."""
+    # The remaining settings restore the behaviour of older releases, to replay their runs exactly.
     work_stays_slow: bool = False
-    """Whether work keeps a fault's factor after that has ended; only to replay an older run."""
+    """Whether work that a fault has slowed down stays slow after the fault has ended."""
     release_ignores_hold_until: bool = False
-    """Whether a released message ignores other faults' ``hold_until``; only to replay an older
-    run."""
+    """Whether a message that one fault releases escapes the ``hold_until`` of other faults."""
     unsteady_faults: tuple[str, ...] = ()
-    """Further kinds of fault that prevent skipping idle time; only to replay an older run."""
+    """Further kinds of fault during which idle time is not skipped."""
 
     def may_estimate(self, now_us: int) -> bool:
-        """Whether the run has lasted long enough for inexact skipping; see
-        ``estimates_from_us``."""
+        """Whether idle time may be skipped approximately by now; see ``estimates_from_us``."""
         return self.estimates_from_us is not None and now_us >= self.estimates_from_us
 
     @property

@@ -35,7 +35,8 @@ class Checkpoints:
         self._states: dict[Sequence, CheckpointState] = {}
         """This replica's states at checkpoints above the low watermark."""
         self._pending: tuple[Checkpoint, ...] = ()
-        """A stable proof for a sequence that isn't executed yet (rule 10)."""
+        """A quorum's proof of a checkpoint that this replica hasn't executed up to yet (rule
+        10)."""
 
     @property
     def proof(self) -> tuple[Checkpoint, ...]:
@@ -117,8 +118,8 @@ class Checkpoints:
     def _remember_ahead(self, message: Checkpoint) -> None:
         """Store a CHECKPOINT beyond the window; f+1 such senders start a catch-up (rule 11).
 
-        A quorum of equal CHECKPOINTs is a proof even beyond the high watermark. Otherwise a replica
-        that catches up by certified batches would stay above its own window, and never vote again.
+        These votes also count towards a quorum. Otherwise a replica that catches up by fetching
+        blocks could execute past its window, never move the window, and so never vote again.
         """
         core = self.core
         known = self._ahead.get(message.sender)

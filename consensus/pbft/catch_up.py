@@ -2,8 +2,11 @@
 
 Messages get lost, and none is acknowledged. Instead, replicas regularly report in a STATUS what
 they hold, and peers resend what is missing. ``before`` and ``now`` are a peer's last two reports. A
-message that only ``now`` lacks is probably still on its way, so votes are resent only if both lack
-them. ``consensus.common.catch_up`` sends the STATUS and resends decided blocks.
+message that is missing in just one report is probably still on its way, so votes are resent only if
+both lack them. ``consensus.common.catch_up`` sends the STATUS and resends decided blocks.
+
+A *slot* holds the messages for one sequence number. A replica is *active* unless it is changing
+views. ``core.entrance`` has the NEW-VIEWs that the replica has received but not yet fully checked.
 """
 
 from __future__ import annotations
@@ -26,7 +29,8 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         return max(self.core.slots, default=0) > self.core.executed
 
     def view_changes(self) -> int:
-        """A bit mask of the members whose VIEW-CHANGE for the pending view, or later, is here."""
+        """A bit mask of the members from which this replica has a VIEW-CHANGE for the view that it
+        is changing to, or for a later view."""
         core = self.core
         if core.active:
             return 0
@@ -78,16 +82,16 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         """Resend the NEW-VIEW, or this replica's VIEW-CHANGE, to a peer that lacks it."""
         core = self.core
         if core.active:
-            # The pairs order a replica's progress: waiting for view v comes before being active in
-            # it.
+            # As tuples, (v, False), waiting for view v, sorts before (v, True), active in view v.
             late = (now.view, now.active) < (core.view, True)
             was_late = (before.view, before.active) < (core.view, True)
+            # `began` records the NEW-VIEW with which this replica entered its view, if any.
             began = core.current_view.began
             if late and was_late and began is not None and self.is_my_turn(now):
                 core.send(now.sender, began.new_view)
             return
-        # This replica is changing views too. It relays NEW-VIEWs that it is still checking, and
-        # repeats its own VIEW-CHANGE unless the peer has confirmed it.
+        # This replica is changing views too. It relays NEW-VIEWs that it is still checking. It also
+        # repeats the VIEW-CHANGE with which it `left` its view, unless the peer has confirmed it.
         for entry in core.entrance.entries.values():
             if not now.active and now.view == entry.new_view.view:
                 core.send(now.sender, entry.new_view)

@@ -26,6 +26,7 @@ from consensus.types import Sequence, View
 V = TypeVar("V", Prepare, Commit)
 
 HELD: Final[TimerKey] = ("held",)
+"""The timer that ends the wait of a postponed proposal."""
 
 
 class Agreement:
@@ -44,6 +45,7 @@ class Agreement:
         self._held: Proposal | None = None
         """A proposal that is postponed, because its block time is ahead of the local clock."""
         self.passed = Passed()
+        """The votes of the previous height, kept only to detect double voting."""
 
     @property
     def is_undecided(self) -> bool:
@@ -51,8 +53,7 @@ class Agreement:
         return self.core.is_open and self._decided is None
 
     def is_due(self, message: HeightMessage) -> bool:
-        """Whether ``message`` is for the height being decided. Buffer it if it is early (rule
-        14)."""
+        """Whether ``message`` is for the undecided height. An early one is buffered (rule 14)."""
         if message.sequence < self.core.height:
             return False
         if self.early.is_early(message):
@@ -83,7 +84,8 @@ class Agreement:
             return
         if message.view == core.view:
             self._compare_with_first(message)
-        # After round 0, the proposal must prove that it drops no block which may have been decided.
+        # After round 0, a block may already have been decided in an earlier round. The proposal's
+        # ROUND-CHANGEs must prove that it doesn't replace such a block.
         is_valid = is_justified(message, core.committee, core.authentic)
         if message.view > 0:
             is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
@@ -105,7 +107,8 @@ class Agreement:
         self.accept(message)
 
     def _compare_with_first(self, proposal: Proposal) -> None:
-        """Report a proposer that follows a refused or postponed proposal with another (rule 15)."""
+        """Report a proposer that sends two different proposals in one round, even if the first was
+        refused or postponed (rule 15)."""
         current = self.current
         if current.offered is None:
             current.offered = proposal
@@ -161,7 +164,8 @@ class Agreement:
             self.advance()
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
-        """Report members whose PREPAREs in ``shown`` conflict with those received directly."""
+        """Report members that voted twice: their PREPARE in a peer's certificate (``shown``)
+        differs from the one that this replica holds."""
         current = self.current
         held: Iterable[Prepare] = current.prepares.votes.values()
         if current.prepared is not None and shown[0].view == current.prepared.view:
@@ -227,6 +231,7 @@ class Agreement:
     # -- execution, and the next height (rule 7) ------------------------------------------
 
     def deliver_next(self) -> None:
+        """Start executing this height's block, once it is decided here or fetched from a peer."""
         core = self.core
         if not core.execution.may_begin:
             return

@@ -42,15 +42,17 @@ class Twins:
         self.inner = first
         """The first copy."""
         self.touched = Touched()
+        """Counts the attack's opportunities and effects, for the run's report."""
         self._second: Final = second
         self._attacker: Final = attacker
         self._until_us = -1
         """The time at which the peers are next split between the copies."""
-        self._of: dict[NodeId, Copies] = {}
+        self._split: dict[NodeId, Copies] = {}
         """The copies that each peer is currently connected to."""
         self._by_view: Final = _divisions(attacker)
+        """The splits that ``options.groups`` configures, indexed by view; empty if it has none."""
         self._view: View = 0
-        """The highest view seen so far for which the scenario configures a network split."""
+        """The view whose configured split is in use: the highest seen, up to the last split."""
         self._second_runs = False
         self._armed: dict[TimerKey, None] = {}
         """The keys of the second copy's armed timers, with their suffix."""
@@ -75,7 +77,8 @@ class Twins:
 
     def _route(self, event: Event) -> list[Effect]:
         if isinstance(event, Receive):
-            # A client's request reaches both: either may be the primary of its part.
+            # A client is in no group, so its request reaches both copies: either may be the
+            # primary.
             targets = self._copies_for(event.message.sender, event.message, BOTH)
             return [effect for target in targets for effect in self._run(target, event)]
         if isinstance(event, LinkChanged):
@@ -92,59 +95,59 @@ class Twins:
         attacker = self._attacker
         if self._by_view:
             self._until_us = 1 << 62  # never: configured groups are not drawn again
-            self._of = self._by_view[0]
+            self._split = self._by_view[0]
             return
         self._until_us = now_us + ROUND_US
-        self._of = {id_: (attacker.draws.below(2),) for id_ in attacker.peers}
+        self._split = {id_: (attacker.draws.below(2),) for id_ in attacker.peers}
 
     def _copies_for(self, peer: NodeId, message: Message, default: Copies) -> Copies:
         """The twins that exchange ``message`` with ``peer``; ``default`` for a peer in no group."""
         if len(self._by_view) < 2:
-            return self._of.get(peer, default)
-        copies_of = self._of
+            return self._split.get(peer, default)
+        copies_of = self._split
         if "view" in message.__struct_fields__:
             view = min(message.slot()[0], len(self._by_view) - 1)
             copies_of = self._by_view[view]
             if view > self._view:
-                self._view, self._of = view, copies_of
+                self._view, self._split = view, copies_of
         return copies_of.get(peer, default)
 
     def _run(self, copy: int, event: Event) -> list[Effect]:
         """Let one copy handle ``event``, and drop its messages to the other copy's peers."""
-        done: list[Effect] = []
+        kept: list[Effect] = []
         node = self._second if copy else self.inner
         for effect in node.handle(event):
             match effect:
                 case Broadcast(to, message):
-                    done.extend(
+                    kept.extend(
                         Send(id_, message)
                         for id_ in to
                         if copy in self._copies_for(id_, message, NEITHER)
                     )
                 case Send(to, message):
                     if copy in self._copies_for(to, message, BOTH):
-                        done.append(effect)
+                        kept.append(effect)
                 case _ if copy == 0:
-                    done.append(effect)
+                    kept.append(effect)
                 case SetTimer(key, delay_us):
                     self._armed[*key, SECOND] = None
-                    done.append(SetTimer((*key, SECOND), delay_us))
+                    kept.append(SetTimer((*key, SECOND), delay_us))
                 case CancelTimer(key):
                     self._armed.pop((*key, SECOND), None)
-                    done.append(CancelTimer((*key, SECOND)))
+                    kept.append(CancelTimer((*key, SECOND)))
                 case Compute():
-                    done.append(effect)
+                    kept.append(effect)
                 case _:
                     pass  # the second copy has no disk, and no part in the trace
-        # An honest validator has no second copy, so all that this copy sends counts as the attack.
+        # Report all that the second copy sends as misbehaviour; an honest node wouldn't send it.
         if copy:
-            sends = sum(isinstance(effect, Send) for effect in done)
+            sends = sum(isinstance(effect, Send) for effect in kept)
             if sends:
                 self.touched.add(DISTORTED, sends)
                 at_us = self.touched.virtual_us(self.id, event.now_us)
                 deeds = self.touched.nodes.setdefault(self.id, Deeds(self.id))
                 deeds.add("added", at_us, sends, is_attack=True, leads=is_leading(self.inner))
-        return done
+        return kept
 
 
 def _divisions(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:

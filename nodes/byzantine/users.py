@@ -67,9 +67,10 @@ class Attack:
             # Its data may name other signers without signatures, so a change could forge a vote.
             raise TypeError("only the behaviour alter-messages can alter this protocol's messages")
         changed = msgspec.structs.replace(message, **changes)
-        # The simulator passes objects, so it would deliver values that no real node can decode.
+        # The simulator passes messages as objects, so it would deliver values that no real node
+        # could decode. Encoding and decoding the message here rejects such values.
         attacker = self._behaviour.attacker
-        # Only the protocol knows the type of a certificate, and so the votes in it.
+        # Decode with the protocol's own type if possible: only that can decode nested certificates.
         is_known = type(changed) in attacker.protocol.types.values()
         kind = attacker.protocol.message if is_known else type(changed)
         decoded: M = msgspec.msgpack.decode(encode(changed), type=kind)
@@ -146,10 +147,10 @@ class UsersBehaviour(Behaviour):
         self._call("on_receive", message)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        done: list[Effect] = []
+        result: list[Effect] = []
         for effect in effects:
             if not isinstance(effect, SENDING):
-                done.append(effect)
+                result.append(effect)
                 continue
             self._contacts.update(receivers(effect))
             for to in receivers(effect):
@@ -158,10 +159,11 @@ class UsersBehaviour(Behaviour):
                 else:
                     self.queue(to, effect.message, 0)
             # Send at this point in the list, so that the messages stay behind earlier disk writes.
-            done += self._due(now_us)
-        return done + self.woken(now_us)
+            result += self._due(now_us)
+        return result + self.woken(now_us)
 
     def woken(self, now_us: int) -> list[Effect]:
+        """Return the sends that are due, and a timer for the next delayed one."""
         effects = self._due(now_us)
         if self._queue:
             effects.append(self.alarm(self._queue[0][0] - now_us))

@@ -1,9 +1,10 @@
-"""A fast path for runs of a ledger alone: settles queued payments directly on the state, without
-transactions, blocks or receipts.
+"""A fast path for simulating a ledger without consensus: settles queued payments directly on the
+state, without transactions, blocks or receipts.
 
 Only *plain* payments may come this way: the caller knows that nothing can stop them except a lack
-of cash, their deadline or a full queue. A *holding* is an (account, asset) pair, and a *firm* is a
-custodian, whose customers share a limited part of the queue.
+of cash, their deadline or a full queue. A *holding* is an (account, asset) pair. The queue's
+capacity is limited for each party, and for all customers of one custodian (a *firm*) together.
+Trades that wait for cash count against these limits too, but only a real block settles them.
 
 Balances and waiting payments are kept in a write-back cache. Call ``store`` before the ledger
 executes a block or is read, and ``load`` after the block.
@@ -58,8 +59,8 @@ class _Balances(dict[Holding, int]):
 
 
 class PlainPayments(Generic[Order]):
-    """The payment queue of a state that isn't hashed, is never paused, and gets all its queued
-    payments from here."""
+    """The ledger's payment queue, cached outside its state. This requires that the state has no
+    Merkle roots, that the ledger is never paused, and that all queued payments are entered here."""
 
     def __init__(self, state: State) -> None:
         self._state: Final = state
@@ -69,18 +70,19 @@ class PlainPayments(Generic[Order]):
         self.waiting: Final[dict[str, tuple[Order, Payment]]] = {}
         """The queued payments with their records, by id."""
         self._unstored: Final[dict[str, Payment | None]] = {}
-        """The records that the state lacks, and None for those that it must drop."""
+        """Pending writes: payment id -> its new record, or None to delete the stored one."""
         self._counts: Final = defaultdict[str, int](int)
         """The number of waiting payments and matched trades of each party."""
         self._share_changes: Final = Counter[str]()
-        """The change of each firm's share of the queue since the last ``store``."""
+        """By firm: the queue places that its customers took or freed since the last ``store``."""
         self._total = 0
         """The number of waiting payments and matched trades of all parties."""
         self._entered = 0
-        """The number of arrivals in the queue so far, which gives each its place in the order."""
+        """The number of payments that have entered the queue so far; it numbers their arrivals."""
 
     def has_room(self, party: str, earlier: int) -> bool:
-        """Whether the queue would take a party's payment, even after ``earlier`` more of them."""
+        """Whether the queue would take a party's payment if ``earlier`` others of its payments were
+        entered first."""
         try:
             self._check_room(party, earlier)
         except Refused:
@@ -88,8 +90,8 @@ class PlainPayments(Generic[Order]):
         return True
 
     def enter(self, order: Order, time_us: int, is_last: bool) -> bool:
-        """Queue a payment, or raise ``Refused``. If it ``is_last`` before the next ``settle``, it
-        may be paid at once instead; return whether it was."""
+        """Queue a payment, or raise ``Refused``. The last payment of a block (``is_last``) may be
+        paid at once instead of queued; return whether it was."""
         rules = self._rules
         rules.check_deadline(order.deadline_us, time_us)
         self._check_room(order.payer, 0)
@@ -126,7 +128,7 @@ class PlainPayments(Generic[Order]):
         rules = self._rules
         overdue = rules.overdue(time_us)
         expired = list(map(self._finish, overdue)) if overdue else []
-        # A holding is "woken" when its waiting payments are worth another try.
+        # `rules.fund` marks a holding as "woken" if its new balance may cover a waiting payment.
         if not rules.woken:
             return expired, []
         free = self.free
@@ -141,10 +143,12 @@ class PlainPayments(Generic[Order]):
         return expired, settled
 
     def may_fund_trade(self, settled: Iterable[Order]) -> bool:
-        """Whether a matched trade may settle after these payments, which takes a real block."""
+        """Whether these payments may have funded a waiting trade, so that a real block is
+        needed."""
         # Everything that waits is a payment, so there is no trade to fund.
         if self._total == len(self.waiting):
             return False
+        # The agenda is the ledger's index of the waiting trades, by the balances that they need.
         agenda = self._state.agenda
         if agenda is None or agenda.has_awake_trades:
             return True
@@ -206,7 +210,7 @@ class PlainPayments(Generic[Order]):
     def _check_room(self, party: str, earlier: int) -> None:
         total = self._total + earlier
         self._rules.check_room(party, self._counts[party] + earlier, total)
-        # No share can be used up in a shorter queue, which spares most payments the look-up.
+        # A firm can't be at its limit while the whole queue is shorter, so skip the look-up then.
         if total >= queue_rules.MAX_WAITING_PER_CUSTODIAN and (firm := self._firm_of(party)):
             stored = self._state.values.get((QUEUE_SHARE, firm)) or 0
             self._rules.check_share(firm, stored + self._share_changes[firm] + earlier, total)

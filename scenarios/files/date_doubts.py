@@ -21,12 +21,13 @@ from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 
 _MANY: Final = 8
-"""The number of dates from which their order counts as evidence of a swap. Half as many suffice if
-days up to the 12th have another format than later days."""
+"""The number of dates that a column needs before their order counts as evidence of a swap. Half as
+many suffice if their formats suggest a swap too."""
 WEEKDAY_HEADER: Final = re.compile(
     r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?"
     r"|(jour|d[ií]a|giorno)(.*(semaine|semana|settimana))?"
 )
+"""Matches a header that means "weekday", in several European languages."""
 
 
 def doubt_dates(table: Table, summary: FileSummary) -> None:
@@ -40,7 +41,8 @@ def doubt_dates(table: Table, summary: FileSummary) -> None:
 
 
 def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], table: Table) -> str:
-    wrong = list(_wrong_weekdays_beside(dated, table))
+    """A warning about weekdays that contradict their date, in its cell or in another column."""
+    wrong = list(_wrong_weekday_cells(dated, table))
     for cell, day in dated:
         _, weekdays = date_and_weekdays(cell.text, table.codes)
         if weekdays and day.weekday() not in weekdays:
@@ -50,8 +52,9 @@ def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], table: Table) -> st
     return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
 
 
-def _wrong_weekdays_beside(dated: Sequence[tuple[CellEntry, date]], table: Table) -> Iterator[str]:
-    """Compare any column of weekdays with the first row of each of the table's main dates."""
+def _wrong_weekday_cells(dated: Sequence[tuple[CellEntry, date]], table: Table) -> Iterator[str]:
+    """Describe each cell in a separate column of weekdays that contradicts its row's date.
+    ``dated`` has each distinct date once, so only the first row with that date is compared."""
     days = {(cell.line, cell.column): day for cell, day in dated}
     for index in (n for n, header in table.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
         for record in table.records:
@@ -65,31 +68,38 @@ def _wrong_weekdays_beside(dated: Sequence[tuple[CellEntry, date]], table: Table
 
 
 def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
-    """A warning if a spreadsheet seems to have swapped day and month. One that expects the day
-    first converts 5/3/2027 to 5 March, but can't convert 5/31/2027, and leaves it as text."""
+    """A warning if a spreadsheet seems to have swapped day and month; otherwise "".
+
+    A spreadsheet that expects the day first misreads the American 5/3/2027 as 5 March. It can't
+    read 5/31/2027, and leaves that as text. So *early* dates (days 1 to 12) get swapped and perhaps
+    reformatted, while *late* ones stay. The test is whether swapping back improves the order.
+    """
     early = [(cell, day) for cell, day in dated if _swapped(day) != day]
     late = [cell for cell, day in dated if day.day > 12]
     if not early or not late:
         return ""  # monthly dates, for example, make sense either way
     days = [day for _, day in dated]
     restored = list(map(_swapped, days))
-    before, after = _disorder(days), _disorder(restored)
+    disorder, if_restored = _disorder(days), _disorder(restored)
     late_formats = {_separator(cell, codes) for cell in late}
     early_formats = {_separator(cell, codes) for cell, _ in early}
     if None not in late_formats and late_formats.isdisjoint(early_formats):
         evidence = f"only days above 12 are written like {quoted(late[0].text)}"
         remedy = "write them alike"
-        # Two exports may also meet at the 12th, but then a swap scatters their dates.
-        is_swapped = (after, _distance(restored)) <= (before, _distance(days))
+        # The formats may also differ because two exports were joined at the 12th of a month. In
+        # that case swapping would scatter the dates, so require that it doesn't.
+        is_swapped = (if_restored, _distance(restored)) <= (disorder, _distance(days))
         if len(days) < _MANY // 2:
             is_swapped = 4 * _distance(restored) < _distance(days)
-        elif before:
-            is_swapped = after <= 2 * before  # an unsorted list says nothing against the formats
+        elif disorder:
+            # The list is unsorted anyway, so trust the formats unless a swap makes it far worse.
+            is_swapped = if_restored <= 2 * disorder
     else:
         evidence, remedy = "swapping them back puts the dates in order", "sort them"
-        # A swap also orders a list that is sorted by the day of the month, whose late days end it.
-        returns = sum(one.day > 12 >= other.day for one, other in pairwise(days))
-        is_swapped = len(days) >= _MANY and returns > 1 and before > max(1, 4 * after)
+        # A list sorted by the day of the month would look swapped too, but it has all late dates at
+        # its end. So require that an early date follows a late one more than once.
+        returns = sum(day.day > 12 >= following.day for day, following in pairwise(days))
+        is_swapped = len(days) >= _MANY and returns > 1 and disorder > max(1, 4 * if_restored)
     if not is_swapped:
         return ""
     cell, day = early[0]
@@ -101,7 +111,8 @@ def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
 
 
 def _separator(cell: CellEntry, codes: Codes) -> str | None:
-    """The separator of a date in numbers whose year is last; None for any other format."""
+    """The separator in a numeric date that ends with the year, such as "/"; None for other
+    formats."""
     numbers = year_last(cell.text, codes)
     return numbers[2] if numbers else None
 
@@ -111,11 +122,12 @@ def _swapped(day: date) -> date:
 
 
 def _disorder(days: Sequence[date]) -> int:
-    """The number of steps against the list's main direction."""
-    back = sum(other < one for one, other in pairwise(days))
+    """The number of neighbouring pairs that are out of order, whether the list mostly rises or
+    falls."""
+    back = sum(following < day for day, following in pairwise(days))
     return min(back, len(days) - 1 - back)
 
 
 def _distance(days: Sequence[date]) -> int:
     """The sum of the days between neighbours."""
-    return sum(abs((other - one).days) for one, other in pairwise(days))
+    return sum(abs((following - day).days) for day, following in pairwise(days))

@@ -39,9 +39,9 @@ def entry_nodes(scenario: Scenario) -> EntryNodes:
 
 
 def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
-    """The scenario without the entry nodes that no longer exist, after a search for failures has
-    removed some nodes. A party that loses all of them talks to the validators itself, and a step
-    that loses its own uses its party's."""
+    """Returns the scenario without its references to entry nodes that no longer exist, as after a
+    search has removed validators. A party with no entry node left sends to the validators directly.
+    A workload step whose own entry node is gone uses its party's."""
     nodes = {node.id for node in ledger_nodes(scenario)}
     clients, parties = scenario.clients, []
     if clients and isinstance(clients.via, tuple):
@@ -55,6 +55,8 @@ def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
 
 
 def _addressed_only_to(nodes: Collection[str], workload: Any) -> Any:
+    """Returns the workload with ``via`` cleared in each step that names a node outside
+    ``nodes``."""
     if not isinstance(workload, Script | Verbs):
         return workload
     steps = (
@@ -71,7 +73,7 @@ def party_standbys(scenario: Scenario) -> dict[str, Standby]:
     }
     if not (standbys or of_parties):
         return {}
-    # A party that already is in the city of its validator's standby has no other site there.
+    # A party shares its validator's standby, unless the party is in that city to begin with.
     cities = client_cities(scenario)
     for party, standby in list(standbys.items()):
         if cities.get(party) == standby.city:

@@ -3,6 +3,9 @@
 The *close* states the cut-off price and the amount that is sold, and the *allotment* each bid's
 share. The ``auction`` workload plans both in advance, and the run decides them again from the bids
 that really arrived. Prices and rates are in ten-thousandths (``_e4``).
+
+Bids quote either a price or an interest rate. An ``Offer`` is a competitive bid with any rate
+negated, so that a higher ``price_e4`` is always better for the issuer.
 """
 
 from __future__ import annotations
@@ -29,13 +32,14 @@ _READ: Final = frozenset(
     {"AUCTION_OPEN", "AUCTION_CLOSE", "BID", "BID_REVEAL"}
     | {"ACCOUNT_OPEN", "RULES_UPGRADE", "SERIES_DEFINE"}
 )
+"""The transaction types that ``Books`` needs to decode."""
 
 
 def within_limits(
     bids: Sequence[Offer], target: int, ceiling: int | None, limit_e4: int | None
 ) -> tuple[int, int]:
-    """The cut-off (a price or negated rate, in 10^-4) and the face value that is accepted: the best
-    bids down to ``limit_e4``, up to ``target`` and ``ceiling``."""
+    """Returns (cut-off, face value sold). It accepts the best bids down to the price ``limit_e4``,
+    and sells at most ``target`` and at most ``ceiling``."""
     cut_off_e4 = clearing(bids, target)[0] if limit_e4 is None else limit_e4
     amount = min(target, sum(bid.amount for bid in bids if bid.price_e4 >= cut_off_e4))
     return cut_off_e4, amount if ceiling is None else min(amount, ceiling)
@@ -62,19 +66,19 @@ class Book(msgspec.Struct):
     close: tx.AuctionClose | None = None
 
     def closing(self, ceiling: int | None, limit_e4: int | None) -> tx.AuctionClose:
-        """The close that sells as much as it may: at most ``ceiling``, and to no bid that is worse
-        than ``limit_e4``, a price or a rate."""
+        """Returns the close that sells as much as possible. It sells at most ``ceiling``, and
+        rejects bids that are worse than ``limit_e4``, which is a price or a rate."""
         bids = self._offers()
-        limit_e4 = None if limit_e4 is None else self._worth(limit_e4)
+        limit_e4 = None if limit_e4 is None else self._ranked(limit_e4)
         cut_off_e4, amount = within_limits(bids, self.opening.target, ceiling, limit_e4)
         better = sum(bid.amount for bid in bids if bid.price_e4 > cut_off_e4)
-        is_paid = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
+        pays_cutoff = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
         # Tighten the cut-off if the better bids alone exceed the amount. Do so too if they fill it
         # exactly and all winners pay the cut-off, which must then be an accepted bid's price.
-        if amount and (amount < better or (amount == better and is_paid)):
+        if amount and (amount < better or (amount == better and pays_cutoff)):
             cut_off_e4 = clearing(bids, amount)[0]
         is_signed = self.rules.negative_yields and auction_rules(self.series).by_yield
-        quote_e4 = self._worth(cut_off_e4) if is_signed else abs(cut_off_e4)
+        quote_e4 = self._ranked(cut_off_e4) if is_signed else abs(cut_off_e4)
         return tx.AuctionClose(auction=self.opening.id, cutoff_e4=quote_e4, amount=amount)
 
     def allotment(self) -> tx.AuctionAllot:
@@ -97,9 +101,10 @@ class Book(msgspec.Struct):
         return self.allotment()
 
     def _shares(self, close: tx.AuctionClose) -> dict[int, int]:
+        """Each competitive bid's allotted face value, by its position in ``bids``."""
         steps = pro_rata_step(self.genesis, self.series), fine_step(self.series, self.rules)
         try:
-            return allot(self._offers(), self._worth(close.cutoff_e4), close.amount, *steps)
+            return allot(self._offers(), self._ranked(close.cutoff_e4), close.amount, *steps)
         except ValueError:  # the ledger refuses such a close
             return {}
 
@@ -110,9 +115,8 @@ class Book(msgspec.Struct):
             if is_competitive(bid)
         ]
 
-    def _worth(self, quote_e4: int) -> int:
-        """Convert a quote to the scale of ``Offer``, where higher is better, or back: a rate is
-        negated, and a price stays."""
+    def _ranked(self, quote_e4: int) -> int:
+        """Negate a quote if the auction is by rate. This converts to ``Offer``'s scale, or back."""
         return -quote_e4 if any(bid.rate_e4 is not None for bid in self.bids.values()) else quote_e4
 
     def _owner(self, bid: BidTerms) -> str:

@@ -43,8 +43,9 @@ _OR_SKIP: Final = 'outside = "skip" in the workload'
 class BadRow(Exception):
     """An error in one field of a row.
 
-    Errors with the same ``cause`` are reported once. The one with the highest ``rank`` is chosen,
-    because its remedy covers the others: of the rows that are too early, for example, the earliest.
+    Of the errors with the same ``cause``, only the one with the highest ``rank`` is reported. For
+    example, of all rows before the run's start it is the earliest, since fixing that fixes the
+    rest.
     """
 
     def __init__(self, field: str, message: str, cause: str = "", rank: int = 0) -> None:
@@ -137,7 +138,7 @@ class Directory:
         ]
         names += [(id_, id_) for id_ in self._accounts]
         self._named: Final = NameIndex((name, id_) for name, id_ in names if name)
-        self._found: Final[dict[tuple[str, str, bool], Account]] = {}
+        self._account_cache: Final[dict[tuple[str, str, bool], Account]] = {}
         """Caches the results of ``account``."""
         self._unknown: Final[dict[str, str]] = {}
         """Caches the error message for each unknown or ambiguous name."""
@@ -184,20 +185,21 @@ class Directory:
         securities account pays through that owner's cash account.
         """
         key = (name, asset, is_other_leg)
-        if key not in self._found:
+        if key not in self._account_cache:
             id_ = self.id_of(name, field)
             named = None if id_ in self._owned else self._accounts[id_]
             if named is None or is_other_leg:
                 named = self._account_of(named.owner if named else id_, asset, field)
-            self._found[key] = named
-        return self._found[key]
+            self._account_cache[key] = named
+        return self._account_cache[key]
 
     def knows(self, name: str) -> bool:
         """Whether any party or account has this name."""
         return bool(self._named.nearest(name))
 
     def similar(self, names: Iterable[str]) -> dict[str, str]:
-        """Maps each name that only resembles the name of exactly one party or account to its id."""
+        """Returns name -> id for the names that match no party or account exactly, but resemble
+        one."""
         matches = {name: self._named.nearest(name) for name in names if not self._named.equal(name)}
         return {name: ids[0] for name, ids in matches.items() if len(ids) == 1}
 
@@ -205,7 +207,7 @@ class Directory:
         """The party or account that a row's ``field`` names. Raises ``BadRow``."""
         if name in self._accounts or name in self._owned:
             return name
-        # The loosest match is allowed, because the rows of stored runs rely on it.
+        # Accept even a loose resemblance, because scenarios of earlier runs rely on that.
         ids = self._named.nearest(name)
         if len(ids) == 1:
             return ids[0]

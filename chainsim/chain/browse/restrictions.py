@@ -1,4 +1,4 @@
-"""Describes the restrictions on an account that its balances don't show, for its screen.
+"""Describes the restrictions on an account that its balances don't show, for ``chainsim show``.
 
 These are an authority's *orders* (a freeze of a whole party or account, or a *bar* that shuts a
 party out of the market), an unverified identity, the licence of an exchange (role ``vasp``), and a

@@ -1,7 +1,8 @@
 """Makes a proof of a transaction or of holdings, while it verifies a stored chain block by block.
 
-Only checkpoints, which a quorum signs every so many blocks, cover results. A proof therefore
-consists of *segments*: a checkpoint, and the headers and receipts that lead up to it.
+Transaction results are signed only through checkpoints, which a quorum signs every so many blocks.
+A proof therefore consists of *segments*: a checkpoint, and the headers and receipts that lead up to
+it. Its *claim* names what it is about, and its *fact* is what a verifier learns from it.
 
 A transaction is proven as of the first checkpoint at which its outcome is final. Holdings, and a
 payment, trade or bid that has not ended, are proven as of the last checkpoint.
@@ -36,8 +37,8 @@ from nodes.state_tree import StateTree
 
 
 class Subject(NamedTuple):
-    """The subject of a proof: the receipt at a position of a block, some (account, asset), or
-    all holders of an asset."""
+    """What to prove: a receipt (by block height and position), the balances of some (account,
+    asset) pairs, or the balances of all holders of an asset."""
 
     height: int = 0
     position: int = 0
@@ -51,12 +52,12 @@ class MadeProof(NamedTuple):
     proof: Proof
     signed: SignedFact
     is_outdated: bool | None
-    """Whether later blocks, whose results no checkpoint signs, changed what it proves; None if
-    the source lacks some of them."""
+    """Whether the proven fact has changed in the blocks after the last checkpoint. None if this is
+    unknown, because blocks are missing from the source."""
 
 
 class _Collector:
-    """Keeps the parts of the passing blocks that the proof of a subject needs."""
+    """Is given a chain's blocks and checkpoints in order, and keeps what the proof will need."""
 
     def __init__(self, subject: Subject, genesis: Genesis) -> None:
         self._genesis: Final = genesis
@@ -76,7 +77,8 @@ class _Collector:
         """The last checkpoint's height and state."""
 
     def add_block(self, block: Block) -> None:
-        """Keeps the subject's receipt, and any receipt that ends the payment that it queued."""
+        """Keeps the subject's receipt if it is in this block. If the subject is a queued payment,
+        also keeps the later receipt that ends that payment."""
         subject = self._subject
         for position, receipt in enumerate(all_receipts(block)):
             is_subject = (receipt.height, position) == (subject.height, subject.position)
@@ -89,7 +91,7 @@ class _Collector:
             self._headers.append(encode(block.header))
 
     def add_checkpoint(self, block: Block, checkpoint: CertifiedState, state: StateTree) -> None:
-        """Ends a segment. It replaces the previous one, unless that is needed."""
+        """Closes a segment at this checkpoint, and drops the previous segment if it is unneeded."""
         if not self._is_last_needed:
             self._segments.pop()
         headers = self._headers or [encode(block.header)]
@@ -99,14 +101,14 @@ class _Collector:
         self.height, self.state = checkpoint.sequence, state
 
     def is_final(self) -> bool:
-        """Whether no later checkpoint could prove more than the one just added."""
+        """Whether the subject's outcome is final at the last checkpoint, so the scan can stop."""
         if self._deal is not None:
             return _value(self.state, self._deal).status in ENDED
         return bool(self._receipts)
 
     def claim_in(self, state: StateTree) -> Claim:
-        """The claim about the subject in ``state``, whose holders, accounts and series may differ
-        from those at the chain's end."""
+        """Returns the claim about the subject, limited to the accounts and assets that exist in
+        ``state``. An earlier state may lack some that exist at the chain's end."""
         subject = self._subject
         if subject.asset is not None:
             keys = (entry_of(key, None)[0] for key, _ in state.items())
@@ -124,7 +126,7 @@ class _Collector:
         return Claim(self._receipts[0].receipt.digest if self._receipts else None, holdings)
 
     def fact_in(self, state: StateTree) -> Fact | None:
-        """The facts of a proof if ``state`` were signed; None if nothing is left to prove."""
+        """Returns the fact that a proof from ``state`` would show; None if it would show none."""
         lookup = partial(_value, state)
         try:
             return read_fact(self.claim_in(state), self._receipts, self._genesis, lookup, lookup)
@@ -141,7 +143,8 @@ class _Collector:
             return _value(self.state, key)
 
         genesis = self._genesis
-        read_fact(claim, self._receipts, genesis, lookup, lookup)  # finds what a check reads
+        # Called for its side effect: `lookup` records each state entry that a verifier will read.
+        read_fact(claim, self._receipts, genesis, lookup, lookup)
         segments = tuple(self._segments)
         return Proof(FORMAT, VERSION, genesis.hash, claim, segments, tuple(entries.values()))
 
@@ -153,17 +156,17 @@ def _value(state: StateTree, key: Key) -> Any:
 def make_proof(
     source: BlockSource,
     subject: Subject,
-    further: Mapping[Digest, CertifiedState],
+    extra_checkpoints: Mapping[Digest, CertifiedState],
     progress: Progress | None = None,
 ) -> MadeProof:
-    """Proves ``subject`` from a chain. ``further`` has checkpoints that the source lacks, by the
-    hash of their block. Raises ``Refused`` and ``Damage``."""
+    """Proves ``subject`` from a chain. ``extra_checkpoints`` has checkpoints that the source lacks,
+    by the hash of their block. Raises ``Refused`` and ``Damage``."""
     _require_signed_results(source)
     genesis = source.origin.genesis
     walk, collector = Walk(source), _Collector(subject, genesis)
     for block, stored in walk.blocks(progress):
         collector.add_block(block)
-        checkpoint = stored or further.get(block.header.hash)
+        checkpoint = stored or extra_checkpoints.get(block.header.hash)
         if checkpoint is not None and walk.ledger is not None:
             # The first of the ledger's Merkle trees holds its state.
             collector.add_checkpoint(block, checkpoint, walk.ledger.trees[0])
@@ -180,8 +183,8 @@ def make_proof(
         )
     claim = collector.claim_in(collector.state)
     if not (subject.height or claim.holdings or walk.gaps):
-        is_later = walk.ledger is not None and collector.claim_in(walk.ledger.trees[0]).holdings
-        remedy = checkpoint_remedy(source, source.height) if is_later else "Name an account."
+        exists_later = walk.ledger is not None and collector.claim_in(walk.ledger.trees[0]).holdings
+        remedy = checkpoint_remedy(source, source.height) if exists_later else "Name an account."
         raise Refused(
             f"it has no holdings to prove at block {collector.height:,}, the last whose results a "
             f"checkpoint signs. {remedy}"

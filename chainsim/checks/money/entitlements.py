@@ -58,12 +58,14 @@ class Entitlements(MoneyProperty):
         ]
 
     def empty(self) -> str:
+        """The reason why this run had nothing to check; "" if it had."""
         coupons = self._coupons()
         if any(coupon.last or coupon.is_over for coupon in coupons):
             return ""
         return "no coupon was paid" if coupons else "no coupon fell due"
 
     def held(self) -> str:
+        """The summary's text for a passed check."""
         claims = self.books.counts["claims"]
         return f"no payment differs from its entitlement, {claims:,} market claims"
 
@@ -73,7 +75,7 @@ def _is_due(books: Books, security: Security, number: int) -> bool:
     return books.day() >= terms.payment_day(security.terms, due, books.closed)
 
 
-def _is_next(books: Books, security: Security, number: int) -> Objections:
+def _check_turn(books: Books, security: Security, number: int) -> Objections:
     """Yield objections unless coupon ``number`` is due, unpaid, and the oldest such coupon."""
     name = f"coupon {number} of {security.terms.id}"
     if number not in security.coupons or not _is_due(books, security, number):
@@ -88,7 +90,7 @@ def _is_next(books: Books, security: Security, number: int) -> Objections:
 
 def _declare(step: AuditStep, body: CouponDeclare) -> Objections:
     security = step.books.security(body.series)
-    yield from _is_next(step.books, security, body.number)
+    yield from _check_turn(step.books, security, body.number)
     if coupon := security.coupons.get(body.number):
         if coupon.declared:
             yield Objection(COUPONS, "the coupon is declared already")
@@ -101,7 +103,7 @@ def _declare(step: AuditStep, body: CouponDeclare) -> Objections:
 def _pay(step: AuditStep, body: CouponPay) -> Objections:
     books = step.books
     security = books.security(body.series)
-    yield from _is_next(books, security, body.number)
+    yield from _check_turn(books, security, body.number)
     coupon = security.coupons.get(body.number)
     if coupon is None:
         return

@@ -1,9 +1,10 @@
 """The records in the money checks' own model of the market (``books.py``).
 
-They describe trades, queued payments, securities, auctions and fixed-price offers. A *series* is
-one bond, bill or commodity token. A *market claim* is a coupon that a seller must pass to its
-buyer, because the trade was due by the record date but settled later. Long lists of holders or
-orders are settled in *pages*, one per transaction.
+The checks audit the ledger by keeping this model separately from it. The records describe trades,
+queued payments, securities, auctions and fixed-price offers. A *series* is one bond, bill or
+commodity token. A *market claim* is a coupon that a seller must pass to its buyer, because the
+trade was due by the record date but settled later. Long lists of holders or orders are settled in
+*pages*, one per transaction. *Rules versions* are the numbered upgrades of the ledger's rules.
 
 Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 """
@@ -53,8 +54,9 @@ class Cum(NamedTuple):
     """The first coupon that a deal's buyer gets ("cum coupon"), fixed when the deal is agreed."""
 
     first: int
+    """The number of that coupon."""
     binds: bool
-    """Whether the decision is final; rules versions 1 and 2 decide again at settlement."""
+    """Whether ``first`` is final. Rules versions 1 and 2 compute it again at settlement."""
 
 
 class Income(NamedTuple):
@@ -65,16 +67,16 @@ class Income(NamedTuple):
     number: int
     """The coupon's number; 0 for a redemption."""
     payer: str
-    """The issuer's account or, for a claim in a trade, the account that delivered."""
+    """The issuer's account or, for a market claim, the seller's."""
     payee: str
     gross: int
     tax: int
-    """The amount withheld; for a claim in a trade, what had been withheld from the seller."""
+    """The tax withheld; for a market claim, the tax that had been withheld from the seller."""
     is_claim: bool
     debited: str
     """The account that the cash leaves."""
     credited: str
-    """The payee's cash account, or the payee itself."""
+    """The account that the cash enters: the owner's cash account, or else ``payee`` itself."""
     retained: int = 0
     """The frozen or reserved part of the net amount, which stays in the payee's own account."""
 
@@ -99,7 +101,7 @@ class Trade(msgspec.Struct):
     claims: dict[int, int] = field(default_factory=dict)
     """Coupon number -> the amount that passes from seller to buyer at settlement."""
     face: int = 0
-    """The quantity sold, also after a redemption has replaced it by its proceeds."""
+    """The face value sold. It stays if a redemption turns the ``delivery`` into cash."""
     cum: Cum | None = None
     accepted_on: date | None = None
     priced_on: date | None = None
@@ -125,6 +127,7 @@ class QueuedPayment(msgspec.Struct):
 
     @property
     def position(self) -> Position:
+        """The sort key in the queue: urgent payments first, then by arrival."""
         return 0 if self.order.urgent else 1, self.place
 
     @property
@@ -142,7 +145,8 @@ class DueCoupon(msgspec.Struct):
     orders: dict[str, Orders]
     """Account -> the freeze orders on its holding on the record date."""
     claims: SortedDict[str, int]
-    """Net market claims by account; has an entry for every account that may be entitled."""
+    """Account -> the market claims that it receives, less those that it owes. Every account that
+    may be due a payment has an entry."""
     declared: bool = False
     last: str = ""
     """The last account paid; pages follow the order of account ids."""
@@ -169,7 +173,7 @@ class Security(msgspec.Struct):
     metal: int = 0
     """The unencumbered fine weight in the vault, less withdrawals since it was attested."""
     shortfall: int = 0
-    """The supply that the vault's last report left uncovered."""
+    """The quantity of tokens for which the vault's last report showed no metal."""
     withdrawn: int = 0
     """The total that holders have withdrawn from the vault, counted from rules version 11 on."""
     counted_us: int = 0
@@ -178,7 +182,7 @@ class Security(msgspec.Struct):
     census: Census | None = None
     """The owners of the series; None unless it has limits on holders."""
     holding_periods: dict[str, dict[date, int]] = field(default_factory=dict)
-    """Investor -> the first day of sale -> the amount that it must keep until then."""
+    """Minimum holding periods: investor -> the first day on which it may sell -> the amount."""
 
 
 class BookEntry(msgspec.Struct):
@@ -243,7 +247,8 @@ class Share(msgspec.Struct, gc=False):
 
 
 class Offer(msgspec.Struct):
-    """A fixed-price sale or buy-back, with its unsettled orders by reserving account."""
+    """A fixed-price sale or buy-back. ``orders`` has its unsettled orders, by the account in which
+    their cash or securities are reserved."""
 
     terms: OfferOpen
     security: Security
@@ -260,9 +265,9 @@ class Offer(msgspec.Struct):
     """The face value of the orders that pages have dealt with so far."""
     was_closed: bool = False
     ended: list[Share] = field(default_factory=list)
-    """Allotments that have settled or failed, until the report's list of obligations reads them."""
+    """Allotments that have settled or failed. The run's report collects them from here."""
     raised: set[str] | None = None
-    """The accounts whose scaled order is rounded up. None until the offer closes, and under rules
-    before version 3."""
+    """An oversubscribed offer scales all orders down; these accounts' shares are rounded up. None
+    until the offer closes, and under rules before version 3."""
     whole: int | None = None
-    """The amount that counts as 100 % for limits on holders; None until a page has needed it."""
+    """The total against which percentage limits on holdings are measured; computed on first use."""

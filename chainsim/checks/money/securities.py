@@ -1,13 +1,18 @@
 """Securities have valid terms, come in whole units, are backed, and are redeemed at face value.
 
-A *series* is one bond, bill or commodity token. Its issues stay within its supply limit or backing:
-the asset behind a sukuk (Islamic bond), or metal that one vault has recently attested. Only that
-vault's report may leave tokens uncovered, and nothing is then issued. Withdrawing metal needs the
-vault's signature, and stock. Redemption comes at maturity, after the last coupon, and leaves no
-supply. The issuer cancels only its own holdings (ledger invariants 9, 10 and 13).
+A *series* is one bond, bill or commodity token. These rules (ledger invariants 9, 10, 13) apply:
 
-Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
-ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
+- Terms are valid, and holdings are whole multiples of the denomination.
+- The supply stays within its limit, and within its backing. That is the asset behind a sukuk
+  (Islamic bond), or the metal that one vault has recently attested.
+- Tokens lack backing only if that vault reports a shortfall, and no more are issued then.
+- Withdrawing metal needs the vault's signature, and enough stock.
+- Redemption is at face value, at maturity and after the last coupon. It leaves no supply.
+- The issuer cancels only its own holdings.
+
+Each function in ``RULES`` audits one transaction type against the ``books``, the audit's own copy
+of the ledger's state. It yields *objections* (reasons why the ledger should have refused the
+transaction), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -75,9 +80,11 @@ class Securities(MoneyProperty):
                 yield from backed(books, security, supply - reported)
 
     def empty(self) -> str:
+        """The reason why this run had nothing to check; "" if it had."""
         return "" if self.books.securities else "no series of securities exists"
 
     def held(self) -> str:
+        """The summary's text for a passed check."""
         redeemed = sum(security.redeemed for security in self.books.securities.values())
         return f"{len(self.books.securities):,} series, {redeemed:,} of them fully redeemed"
 
@@ -102,7 +109,8 @@ def backs_issue(books: Books, security: Security, supply: int) -> Objections:
 def may_issue(
     step: AuditStep, security: Security, id_: str, amount: int, issued: int
 ) -> Objections:
-    """Yield objections to issuing ``amount`` to account ``id_``, on top of ``issued``."""
+    """Yield objections to issuing ``amount`` to account ``id_``. ``issued`` is what has been issued
+    besides, but isn't in the books' supply yet."""
     account = step.books.account(id_)
     yield from eligibility.verified(step.books, account)
     yield from eligibility.may_receive(step.books, account)
@@ -121,8 +129,8 @@ def may_grow(step: AuditStep, security: Security, id_: str, amount: int, issued:
 
 
 def unit_cents(books: Books, security: Security) -> Fraction:
-    """The value in US cents of one minor unit that is issued now; 0 without a cap. Raises
-    ``Unknown`` if a rate, a price or an attestation is out of date."""
+    """Return what one minor unit of a new issue counts against the cap on outstanding securities,
+    in US cents; 0 without a cap. Raises ``Unknown`` if a rate, price or attestation is outdated."""
     series = security.terms
     max_age = books.policies.attestation_max_age_business_days
     if series.metal and security.attested < books.day(-max_age):
@@ -202,7 +210,7 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
     for id_ in security.buybacks:
         if books.offers[id_].status != "SETTLED":
             yield Objection(SECURITIES, "buy-back {} is not over", id_)
-    # One transaction redeems a page of at most ``limit`` holders.
+    # One transaction redeems a page of at most ``limit`` holders; later ones redeem the rest.
     page = dict.fromkeys(islice(security.holders, body.limit))
     total = sum(books.held(id_, series.id) for id_ in page if not books.is_issuers(security, id_))
     issuer = series.issuer_account
@@ -212,7 +220,7 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
     step.post(issuer, series.currency, -total)
     step.results["paid"] = Amount(total, series.currency)
     for account in page:
-        _convert(step, security, account)
+        _redeem_holding(step, security, account)
     for trade in [trade for trade in security.trades.values() if not trade.accepted]:
         dvp.release(step, trade)
     security.redeemed = len(page) == len(security.holders)
@@ -220,9 +228,9 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
         step.results["days_late"] = books.days_late(series, series.maturity_date)
 
 
-def _convert(step: AuditStep, security: Security, account: str) -> None:
-    """Expect a holding's redemption at par, less tax. The cash is free, frozen, or reserved for
-    trades, as the securities were."""
+def _redeem_holding(step: AuditStep, security: Security, account: str) -> None:
+    """Note the postings that turn one account's securities into cash, at par less tax. Securities
+    that were frozen, or reserved for a trade, become cash with the same restriction."""
     books, series = step.books, security.terms
     orders = books.orders.pop((account, series.id), {})
     faces = {partition: step.balance(account, series.id, partition) for partition in PARTITIONS}
@@ -237,8 +245,8 @@ def _convert(step: AuditStep, security: Security, account: str) -> None:
         if trade.accepted
         and (trade.delivery.source, trade.delivery.amount.asset) == (account, series.id)
     ]
-    bound = faces["frozen"], *(trade.delivery.amount.amount for trade in trades)
-    tax = taxes.pay_income(step, series, account, gross, bound=bound)
+    restricted = faces["frozen"], *(trade.delivery.amount.amount for trade in trades)
+    tax = taxes.pay_income(step, series, account, gross, bound=restricted)
     if frozen := taxes.net_of(faces["frozen"], gross, tax):
         coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
     for trade in trades:
@@ -260,7 +268,8 @@ def _cancel(step: AuditStep, body: SecuritiesCancel) -> Objections:
 
 
 def in_its_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
-    """Yield an objection for each amount whose unit is neither the series nor its currency."""
+    """Check the ``units`` in which a transaction says that its amounts are stated. Each must be the
+    series that the transaction is about or, except for metal, that series' currency."""
     books, body = step.books, step.body
     if not units:
         return

@@ -51,13 +51,15 @@ class ExactlyOnce(ChainProperty):
             if not self._effective[receipt.client].add(receipt.number):
                 self.fail_at(record, Text("{} took effect a second time", who), "repeated")
             if receipt.type in KEYS_CHANGE and receipt.code == "OK":
-                self._follow(block.batch.requests[place])
+                self._track_key(block.batch.requests[place])
 
-    def _follow(self, request: Request) -> None:
+    def _track_key(self, request: Request) -> None:
         """Track a party's key change, and the request numbers used under the new key."""
         match body_in(request):
             case PartyRegister(id=party, public_key=key):
                 self._keys[party] = key
+            # A rotation keeps the party's used numbers. A recovery starts afresh, unless it
+            # brings back an earlier key.
             case KeyRotate(new_public_key=key):
                 self._replace(request.sender, key, self._effective[request.sender])
             case KeyRecover(party=party, public_key=key):
@@ -69,8 +71,10 @@ class ExactlyOnce(ChainProperty):
         self._keys[party] = key
 
     def empty(self) -> str:
+        """The reason why this run had nothing to check; "" if it had."""
         return "" if any(self._effective.values()) else "no request was executed"
 
     def held(self) -> str:
+        """The summary's text for a passed check."""
         effective = sum(map(len, self._effective.values()))
         return f"{effective:,} requests took effect once; {self._repeats:,} repeats did nothing"

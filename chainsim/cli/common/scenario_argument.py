@@ -38,11 +38,14 @@ def load(
 ) -> Scenario:
     """Loads a scenario by name or path. Raises ``Refused`` listing all its errors.
 
-    ``overrides`` must come from the command line, since they may start an external protocol.
-    ``to_run`` refuses an external protocol that the command line doesn't name, and a duration that
-    no run can reach unless the run ``is_watched`` in the dashboard. ``files`` prints the
-    summary of each data file, and with ``preview`` also its first rows and totals in sentences.
-    Without it, only the warnings that concern the run are printed.
+    An *external protocol* is a program that the scenario starts. A file alone must not be able to
+    run a program, so the user has to name it on the command line.
+
+    - ``overrides`` may name such a program, and so must come from the command line.
+    - ``to_run`` says that the scenario will be run. It is then refused if its program wasn't named,
+      or if it is too long to finish, unless it ``is_watched`` in the dashboard.
+    - ``files`` is called with a summary of each data file that the scenario reads. Without it, only
+      the files' warnings are printed. ``preview`` adds first rows and totals to the summaries.
     """
     from chainsim.api import loading
     from scenarios.loading.stage1_read.by_hand import Note
@@ -91,7 +94,8 @@ def load(
 
 
 def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:
-    """The preview of each field, by the index of the last file that was read for it."""
+    """Returns the preview of each scenario field that is filled from files. Its key is the index in
+    ``read`` of the field's last file, after whose summary the preview is printed."""
     last = {item.field: index for index, item in enumerate(read) if not isinstance(item, str)}
     if not last:
         return {}
@@ -123,9 +127,8 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
 @contextmanager
 def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
-    """Yields a run's scenario, and a text that says which of the user's code is missing or has
-    changed, and so prevents a replay. Inside the block, such code is withheld: it is never
-    imported."""
+    """Yields a recorded run's scenario, and a text that lists the user's code that is missing or
+    has changed since the run. Such code prevents a replay, and isn't imported inside the block."""
     from chainsim.runs.replay import recorded_of
     from chainsim.runs.users_code.recorded_code import compare_code
     from consensus.declaring.lookup import without_users_code
@@ -135,11 +138,14 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
     recorded = recorded_of(folder)
     compared = compare_code(scenario, recorded.code if recorded else {})
     lost = [code for code in compared if code.state in ("changed", "missing")]
-    # A changed protocol still describes its messages and leaders better than the default does.
+    # A changed protocol is imported all the same: it describes the run's messages and leaders
+    # better than the generic stand-in would.
     withheld = [code.name for code in lost if (code.kind, code.state) != ("protocol", "changed")]
     with without_users_code(withheld):
         if compared and not lost:
-            scenario = load_recorded(folder)  # a replay needs the validation of the classes too
+            # All code is intact. Load again with it, so that its classes are validated for a
+            # replay.
+            scenario = load_recorded(folder)
         yield scenario, "; ".join(map(str, lost))
 
 

@@ -58,7 +58,7 @@ def show(result: Priced, overrides: Sequence[str]) -> None:
 def _traffic(costs: Costs) -> Table:
     """A table of the traffic per business day and, with a horizon, over all its years."""
     horizon = costs.horizon
-    day, whole = costs.traffic(horizon.business_day), costs.traffic(horizon.whole)
+    day, all_years = costs.traffic(horizon.business_day), costs.traffic(horizon.whole)
     between = sorted(filter(is_between_cities, day), key=lambda link: -day[link])
     rows, others = {link: [link] for link in between[:MAX_LINKS]}, between[MAX_LINKS:]
     if others:
@@ -71,7 +71,7 @@ def _traffic(costs: Costs) -> Table:
         measured = sum(costs.lines.get(link, 0) for link in links)
         per_transaction = byte_count(round(measured / costs.final)) if costs.final else "-"
         daily, in_all = (
-            byte_count(sum(traffic[link] for link in links)) for traffic in (day, whole)
+            byte_count(sum(traffic[link] for link in links)) for traffic in (day, all_years)
         )
         table.add_row(label, daily, per_transaction, *([in_all] if total else []))
     return table
@@ -81,8 +81,8 @@ def _own_traffic(costs: Costs) -> Table:
     """A table of each validator's bytes per business day, and its mean rate in market hours."""
     table = grid("validator", ">sent/day", ">received/day", ">mean sent", ">mean received")
     for id_, day in costs.work_in(costs.horizon.business_day).items():
-        busy = costs.work[id_].sent_bytes, costs.work[id_].received_bytes
-        means = (byte_count(size * 1_000_000 // max(1, costs.virtual_time_us)) for size in busy)
+        measured = costs.work[id_].sent_bytes, costs.work[id_].received_bytes
+        means = (byte_count(size * 1_000_000 // max(1, costs.virtual_time_us)) for size in measured)
         daily = map(byte_count, (day.sent_bytes, day.received_bytes))
         table.add_row(id_, *daily, *(f"{mean}/s" for mean in means))
     return table

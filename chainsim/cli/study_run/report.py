@@ -1,7 +1,7 @@
 """``chainsim report``: renders a recorded run as an HTML page, a Perfetto trace or charts.
 
-A run of *the protocol alone* has no ledger or clients. Its page shows only its *account*, the
-recorded story of its steps.
+Some runs simulate *the protocol alone*, without ledger or clients. The page of such a run shows
+only its *account*: a recorded, step-by-step description of what happened.
 """
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""
 
 Tab = Literal["overview", "programme", "market", "consensus"]
-"""The views through which the Tab key cycles."""
+"""The views through which the Tab key cycles; "programme" shows the issued securities."""
 
 
 class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
@@ -50,15 +50,17 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     committee: Committee
     """The genesis committee; ``ViewModel`` tracks later ones."""
     protocol: Declaration
+    """The consensus protocol's description of itself, including its own terms."""
     faults: tuple[PlannedFault, ...] = ()
     opening: Mapping[tuple[str, str, str], int] = {}
-    """(account, asset, partition) -> minor units at genesis."""
+    """Opening balances in minor units, by (account, asset, partition such as "free" or
+    "frozen")."""
     party_names: Mapping[str, str] = {}
-    """Party id -> name, only where the id lost letters of the name or had a number added."""
+    """Party id -> full name, only for the parties whose name can't be guessed from the id."""
     names: Mapping[NodeId, str] = {}
     """Node id -> the name under which the validator is shown."""
     parties: Mapping[str, str] = {}
-    """Party id -> the name that the run's report uses too."""
+    """Party id -> the name under which the party is shown, here and in the run's report."""
     has_series: bool = False
     """Whether the ledger has bonds or commodity tokens; each issue is a *series*."""
     has_assets: bool = False
@@ -66,8 +68,8 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the run is a simulation with assets, and so has a market view."""
 
     def say(self, template: str, *arguments: object) -> str:
-        """Fills in a template that has PBFT's terms. Only the template is translated to the
-        protocol's terms, because an argument may be a name such as "Primary Dealer One"."""
+        """Fills in a template, after replacing PBFT's terms in it, such as "primary", by those of
+        the run's protocol. Arguments stay as they are, since one may be "Primary Dealer One"."""
         return self.protocol.say(template).format(*arguments)
 
     def name(self, id_: NodeId) -> str:
@@ -128,9 +130,9 @@ class BlockRow(msgspec.Struct, frozen=True):
     content: Block | None
 
 
-def run_info(simulation: Simulation, given: int) -> RunInfo:
-    """Collects a run's participants, settings and faults for display. Faults from index ``given``
-    on were injected from the dashboard."""
+def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
+    """Collects a run's participants, settings and faults for display. The faults from index
+    ``first_injected`` on were injected from the dashboard."""
     scenario, context = simulation.scenario, simulation.context
     known = {node.id: node for node in all_ledger_nodes(scenario)}
     nodes = tuple(known[host.id] for host in simulation.world.validators)
@@ -151,7 +153,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         nodes=nodes,
         committee=context.committee,
         protocol=msgspec.structs.replace(context.protocol, words=words),
-        faults=planned(scenario.faults, given),
+        faults=planned(scenario.faults, first_injected),
         opening=context.opening,
         party_names=obscured_names(parties),
         parties={
@@ -166,9 +168,9 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     )
 
 
-def planned(faults: tuple[Fault, ...], given: int) -> tuple[PlannedFault, ...]:
-    """Converts faults for display; those from index ``given`` on were injected by the user."""
-    return tuple(_planned(fault, number >= given) for number, fault in enumerate(faults))
+def planned(faults: tuple[Fault, ...], first_injected: int) -> tuple[PlannedFault, ...]:
+    """Converts faults for display; those from index ``first_injected`` on are marked as live."""
+    return tuple(_planned(fault, number >= first_injected) for number, fault in enumerate(faults))
 
 
 def _planned(fault: Fault, live: bool) -> PlannedFault:
@@ -177,7 +179,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
     until_us = fault.until
     if start_us is not None and length_us is not None and fault.every is None:
         until_us = start_us + length_us
-    # For such a fault, as for a late start, `at` is the end and not the beginning.
+    # For some faults, such as a node's late start, `at` is when the fault ends.
     if fault.ENDS_THEN:
         until_us = fault.at
     return PlannedFault(

@@ -104,19 +104,19 @@ class PanelCache:
     """Caches each panel's rendered rows."""
 
     def __init__(self) -> None:
-        self._known: dict[tuple[str, int, int], tuple[object, list[Row]]] = {}
+        self._cache: dict[tuple[str, int, int], tuple[object, list[Row]]] = {}
 
     def draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
         """A panel with its title row, in exactly ``height`` rows."""
         key = PANELS[name].key
         if key is None:
             return self._draw(name, scene, width, height)
-        # Each execution has its own model, so rewinding invalidates the cache.
+        # Rewinding runs the simulation again with a new model, which thus invalidates the cache.
         cache_key = (scene.model, key(scene))
-        place = (name, width, height)
-        known = self._known.get(place)
+        slot = (name, width, height)
+        known = self._cache.get(slot)
         if known is None or known[0] != cache_key:
-            known = self._known[place] = (cache_key, self._draw(name, scene, width, height))
+            known = self._cache[slot] = (cache_key, self._draw(name, scene, width, height))
         return known[1]
 
     def opened(
@@ -125,10 +125,10 @@ class PanelCache:
         """Draws a page of an opened block. It is cached, since a block can have thousands of
         receipts."""
         cache_key = (block.hash, page, scene.fork is None)
-        place = ("block", width, height)
-        if place not in self._known or self._known[place][0] != cache_key:
-            self._known[place] = (cache_key, chain.opened_block(scene, block, width, height, page))
-        return self._known[place][1]
+        slot = ("block", width, height)
+        if slot not in self._cache or self._cache[slot][0] != cache_key:
+            self._cache[slot] = (cache_key, chain.opened_block(scene, block, width, height, page))
+        return self._cache[slot][1]
 
     def _draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
         panel = PANELS[name]

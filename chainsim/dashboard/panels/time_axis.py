@@ -53,11 +53,12 @@ def time_axis(scene: Scene, columns: int) -> TimeAxis:
     """The finest axis of at most ``columns`` that covers the scene's ``shown_us``."""
     idle = scene.lanes.idle(scene.now_us)
     from_us = max(0, scene.now_us - scene.shown_us)
-    # While the run is shorter than the time to show, it grows into an axis of constant scale.
-    young_us = scene.shown_us if scene.shown_us > scene.now_us else 0
+    # While the run is shorter than `shown_us`, scale for all of that, so that the scale stays
+    # fixed.
+    min_span_us = scene.shown_us if scene.shown_us > scene.now_us else 0
     busy_us = scene.now_us - from_us - sum(until_us - since_us for since_us, until_us in idle)
     for step_us in STEPS_US:
-        if step_us * columns >= max(young_us, busy_us):
+        if step_us * columns >= max(min_span_us, busy_us):
             edges_us = _edges_us(scene.now_us, step_us, columns, idle)
             if edges_us[0] <= from_us:
                 return TimeAxis(step_us, edges_us)
@@ -79,8 +80,8 @@ def _edges_us(now_us: int, step_us: int, count: int, idle: list[tuple[int, int]]
 
 
 def ticks(scene: Scene, axis: TimeAxis, width: int) -> Row:
-    """The axis as a rule of ``width`` cells, of which the last lies beyond the present. It has
-    labels at round times, and the first label of a day names that day."""
+    """Draws the axis as a line of ``width`` cells, the last of which lies after the present. Labels
+    mark round times, and the first label of each day includes the weekday."""
     clock = scene.info.clock
     min_distance_us = max(TICK_COLUMNS, width // MAX_TICKS) * axis.step_us
     tick_us = next(tick_us for tick_us in TICKS_US if tick_us >= min_distance_us)

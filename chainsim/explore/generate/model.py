@@ -1,10 +1,11 @@
-"""The *fault model*, which says what faults a search may draw, and the facts needed to draw them.
+"""The *fault model*, which says what random faults a search for bugs may draw, and related facts.
 
-A search starts from a *base* scenario, of which chainsim ships several. The model is the base's
-``[explore]`` table; its ``sizes`` are the numbers of validators to pick from, weighted by
-repetition. A protocol's own ``fault_model`` is something else: "crash" or "byzantine".
+A search varies a *base* scenario; those that come with chainsim are *shipped*. The model is the
+base's ``[explore]`` table. Its ``sizes`` are the numbers of validators to pick from; a number that
+is listed twice is twice as likely. (A protocol's attribute ``fault_model`` is something else: it is
+"crash" or "byzantine".)
 
-Drawn faults end or leave an honest quorum with a leader, so every run must regain liveness.
+Each drawn fault either ends, or leaves an honest quorum and a leader. So every run must recover.
 """
 
 from __future__ import annotations
@@ -74,12 +75,15 @@ def model_of(scenario: Scenario) -> FaultModel:
     is_shipped = shipped in (model, MODELS.get(scenario.name))
     if protocol.fault_model == "crash" and model.sizes and is_shipped:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
-    # The protocol declares that it needs more validators for each fault than the optimum.
+    # `resilience` is set if the protocol needs more validators for f faults than the optimum, such
+    # as 5f + 1. Larger sizes then keep the number of tolerated faults the same.
     if protocol.resilience and (is_shipped or model.sizes in (shipped.sizes, PROTOCOL_SIZES)):
         sizes = tuple(_equivalent(n, protocol.fault_bound) for n in model.sizes)
         model = msgspec.structs.replace(model, sizes=sizes)
+    # Slow networks test that time-outs grow. A protocol whose messages chainsim can't read
+    # (`opaque`), such as Raft, isn't required to do that.
     if protocol.opaque and model.slow_network == shipped.slow_network:
-        model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
+        model = msgspec.structs.replace(model, slow_network=0)
     if not has_assets(scenario):
         # Prefer the sizes that tolerate at least one fault.
         tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_bound))
@@ -96,8 +100,8 @@ def _equivalent(n: int, bound: FaultBound) -> int:
 
 
 def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
-    """The sizes that releases up to 0.5.0 drew in place of ``sizes``. The journals from which their
-    searches can be resumed record those."""
+    """Return the sizes that releases up to 0.5.0 used in place of ``sizes``. A search that such a
+    release began has recorded them, and can be resumed only if they are recognised."""
     if scenario.name == "explore-protocol" and sizes == model_of(scenario).sizes:
         return tuple(5 if size == 6 else size for size in sizes)
     is_listed = sizes and any(known.sizes == sizes for known in MODELS.values())
@@ -111,7 +115,7 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
 
 
 def drawn_as(way: Drawn, names: Iterable[str]) -> tuple[str, ...]:
-    """Keep the Byzantine behaviours that declare ``way`` as how often searches draw them."""
+    """Keep the Byzantine behaviours whose declared frequency in searches is ``way``."""
     return tuple(name for name in names if traits_of(name).SAMPLING.drawn is way)
 
 
@@ -125,7 +129,7 @@ class Cast(msgspec.Struct, frozen=True):
 
     ids: tuple[str, ...]
     leaders: tuple[str, ...]
-    """The leader of each of the first n views, before the first block. One may occur repeatedly."""
+    """The leaders of views 0 to n-1 at the start of the run; a validator may occur repeatedly."""
     f: int
     hostile: tuple[str, ...]
     """Validators that the scenario's own faults name as Byzantine."""
@@ -134,9 +138,11 @@ class Cast(msgspec.Struct, frozen=True):
     timeout_us: int
     """The unit for the duration of faults."""
     protocol: Declaration
-    """The source of the message types and milestones that faults may name."""
+    """Lists the message types and protocol events that a fault may name as its trigger or
+    target."""
     firms: tuple[str, ...] = ()
-    """Validators that have a licence, or may be given one, so that it can be revoked."""
+    """The validators whose licence a fault may revoke, because they have one or can be given
+    one."""
     listed_leaders: tuple[str, ...] = ()
     """The ids in ``consensus.leaders``; empty if all may lead."""
 

@@ -62,6 +62,7 @@ WORST: Final = "worst"
 
 
 def _run_drawn(job: Job, _seed: int, scenario: Scenario) -> Outcome:
+    """The default way to run a seed: one full simulation of its scenario."""
     return run_scenario(scenario, memoise=True, further=job.further, gives_up=True)
 
 
@@ -79,20 +80,22 @@ class Strategy(msgspec.Struct, frozen=True):
     crashes: bool = True
     """Whether its runs are expected to crash and restart validators."""
     has_network: bool = True
-    """Whether its runs are full simulations."""
+    """Whether its runs are full simulations, and not runs of only the ledger or the protocol."""
     has_ledger: bool = True
     mixes: bool = False
-    """Whether its seeds run other strategies."""
+    """Whether it delegates each seed to a mix of the other strategies."""
     lists_lines: bool = True
-    """Whether a sweep lists the lines of a user's protocol that no run executed."""
+    """Whether the sweep's report lists the source lines of a user's protocol that never ran."""
     is_long: bool = False
-    """Whether seeds are handed out singly, so that an interruption loses little."""
+    """Whether a seed takes long. Workers then get one at a time, so an interruption loses
+    little."""
     feedback: Callable[[Job], Feedback[Any]] | None = None
     """Creates the search that proposes its scenarios, if they depend on earlier seeds."""
 
 
 def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run a seed's strategies in turn until one fails; if none applies, run ``scenario``."""
+    """Run a seed under ``swarm``: try the strategies chosen for it in turn, until one finds a
+    failure. If none can be drawn, just run ``scenario``."""
     outcome: Outcome | None = None
     for name, own_seed in parts_of(job, seed):
         try:
@@ -108,13 +111,14 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 def _has_failed(outcome: Outcome) -> bool:
     """Whether the outcome has a violation other than a missed deadline."""
-    return not all(found.is_late for found in outcome.found)
+    return not all(violation.is_late for violation in outcome.found)
 
 
 def _with_scripted_runs(job: Job, seed: int, outcome: Outcome) -> Outcome:
-    """Add the seed's scripted runs, whose faults follow a fixed pattern, until one fails.
+    """Also run the seed's *scripted* scenarios, whose faults follow fixed patterns, until one
+    fails.
 
-    They come last, so that they change nothing that the other runs find.
+    They run last, so that adding one doesn't change what the random runs find.
     """
     # The Byzantine behaviours that have already carried out their attack in this seed.
     acted = [name.removeprefix(ATTACK) for name in outcome.coverage if name.startswith(ATTACK)]
@@ -127,7 +131,7 @@ def _with_scripted_runs(job: Job, seed: int, outcome: Outcome) -> Outcome:
 
 def _run(job: Job, name: str, seed: int) -> Outcome:
     """Run one seed with the strategy ``name``; a failing outcome includes its scenario. If the
-    base's own faults leave no room for the strategy, it runs without them."""
+    strategy can't add its faults to the base scenario's own, the base's are dropped."""
     try:
         scenario = STRATEGIES[name].draw(job.base, job.model, seed)
     except CantDraw:
@@ -139,8 +143,10 @@ def _run(job: Job, name: str, seed: int) -> Outcome:
 
 
 def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
-    """Merge the outcome of an ``extra`` run into a seed's. A failure overrides an undecided run."""
-    # A ledger alone has no consensus, so it says nothing about the safety of a run on a network.
+    """Merge the outcome of an ``extra`` run into that of its seed. Counts add up; the details come
+    from a run that failed, or else from one that ended without a verdict (*undecided*)."""
+    # A kind of check stays `unjudged` only if neither run exercised it. A run of only the ledger
+    # has no consensus, and so doesn't exercise safety.
     untested = (*extra.unjudged, "safety") if extra.ledger_only else extra.unjudged
     totals = replace(
         outcome,
@@ -180,6 +186,7 @@ def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    """Run a seed and record the protocol states that it reaches, to guide the coverage search."""
     reached = ProtocolStates()
     outcome = run_scenario(
         scenario, memoise=True, listen=reached.listen, further=job.further, gives_up=True

@@ -82,7 +82,8 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
-    """Format the worst attacks next to the baseline, each with the command that repeats it."""
+    """Format the worst attacks next to the baseline, each with the command that repeats it. That
+    command begins with ``program`` and ends with ``flag``."""
     baseline = worst.baseline
     name, _, asset = worst.metric.partition(":")
     figure = METRICS[name].label + (f" in {asset}" if asset else "")
@@ -98,10 +99,10 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
         yield Text(f"  Even then, {baseline.escaped_text}.")
     for place, attack in enumerate(worst.attacks, 1):
         guilty = ", ".join(id_ for id_ in attack.attackers if id_ in attack.effect.culprits)
-        signs = f"evidence against {guilty}" if guilty else "no evidence"
-        signs += f", {_view_changes(attack.effect)}{'' if attack.shrunk else '; not fully shrunk'}"
-        signs += "; cut short while a request waited" if attack.effect.over_budget else ""
-        yield Text.assemble(f"\n  {place}. ", (attack.effect.text, "bold"), f": {signs}")
+        notes = f"evidence against {guilty}" if guilty else "no evidence"
+        notes += f", {_view_changes(attack.effect)}{'' if attack.shrunk else '; not fully shrunk'}"
+        notes += "; cut short while a request waited" if attack.effect.over_budget else ""
+        yield Text.assemble(f"\n  {place}. ", (attack.effect.text, "bold"), f": {notes}")
         yield from _attack_lines(attack, program, flag)
     if not worst.attacks:
         known = baseline.value is not None

@@ -52,11 +52,12 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         data = path.read_bytes() if path.is_file() else b""
         payloads = wal.read(data, folder.id, area, wal.Mark(0, 0, 0), _ANYTHING).records
         records = tuple(wal.decoded(payload, format_.decoder) for payload in payloads)
-        if None in records:  # its checksum is right, so it is as it was written
+        if None in records:  # the checksums are right, so this is another format and not damage
             raise _wrong_protocol(folder, _writer(area, payloads))
         areas.append(records)
     log, blocks = areas
-    # After a compaction, the only difference may be that QBFT's blocks name their proposer.
+    # If the vote log was compacted, all records may decode under both protocols. The blocks still
+    # tell them apart, because only QBFT's name their proposer.
     writers = {
         "qbft" if record.batch.proposer else "pbft"
         for record in blocks
@@ -69,8 +70,8 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
 
 
 def disk_damage(folder: Folder, area: Area, *, may_run: bool = False) -> str:
-    """Describes any damage to a validator's vote log or block store. If the validator
-    ``may_run``, an incomplete last write is no damage."""
+    """Describes any damage to a validator's vote log or block store; "" if there is none. Pass
+    ``may_run`` if the validator may be running, so that an incomplete last write is tolerated."""
     data = folder.path / DATA / folder.id
     for name in (SUPERBLOCK, area):
         if not (data / name).is_file():
@@ -111,7 +112,8 @@ def _check_chain(folder: Folder, *files: tuple[Any, ...]) -> None:
     """Raises ``OtherGenesis`` if the first signed message in a file names another chain."""
     own_chain = folder.spec.genesis.hash
     for records in files:
-        # Requests are left out: a Byzantine client's may name any chain.
+        # Only consensus messages, which have a `sequence`, count. A Byzantine client's request may
+        # name any chain.
         signed = (struct for struct in structs_in(records) if hasattr(struct, "sequence"))
         chain = next((struct.chain for struct in signed if hasattr(struct, "chain")), own_chain)
         if chain != own_chain:

@@ -44,7 +44,7 @@ class DeployedDriver(Driver):
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         self.folder: Final = folder
-        # Start the monotonic clock at the wall clock's present reading, since the network began.
+        # Choose the monotonic clock's origin so that it agrees with the wall clock at start-up.
         origin_ns = wall_clock.common_ns() - self.clock_us(0) * 1000
         super().__init__(
             role,
@@ -55,7 +55,7 @@ class DeployedDriver(Driver):
         self._offset_us = 0
         """Lead of the wall clock over the monotonic clock at the last report."""
         self._reported: object = None
-        """The nodes' state in the last report, which the next one repeats only if it differs."""
+        """The state in the last report. To save space, a report omits a state that is unchanged."""
 
     @classmethod
     @contextmanager
@@ -75,6 +75,8 @@ class DeployedDriver(Driver):
         """Hook for subclasses, called before the node's files are read."""
 
     def clock_us(self, now_us: int) -> int:
+        """Returns the wall-clock time since the network began; the monotonic ``now_us`` is
+        unused."""
         return wall_clock.calendar_us() - self.folder.began_us
 
     def start(self, nursery: trio.Nursery) -> None:
@@ -84,6 +86,7 @@ class DeployedDriver(Driver):
         nursery.start_soon(self._report_loop)
         # The tracker starts its own task, which connects to validators that join later.
         MemberTracker(self.folder, self, nursery)
+        # `role.calls` lists the peers to which this node opens the connection.
         for peer in filter(self.folder.addresses.__contains__, self.role.calls):
             connect = partial(trio.open_tcp_stream, *self.folder.addresses[peer])
             nursery.start_soon(self.endpoint.call, peer, connect)

@@ -1,10 +1,12 @@
-"""Finds how much of each late or failed settlement (a *row*) is due to the faults.
-A business is an auction or offer, a coupon or redemption, or else a single row. Its harm is what it
-settles less, or less on time, than without faults, whichever rows make that up. A sale is measured
-in face value, so that a worse price is no harm.
+"""Finds how much of each late or failed settlement is due to the injected faults.
 
-The summary still gives the cause of a missed order that another one replaced, and calls it "no net
-loss".
+It compares a run with its *baseline*, the same run without faults. Each settlement is a *row*, and
+its counterpart in the baseline is its *twin*. Comparing single rows would overstate the harm: if a
+fault makes one bank miss an auction and another bank buys the bonds instead, nothing stays unsold.
+
+So rows are grouped into *businesses*: a whole auction or offer, a whole coupon or redemption, or
+else a single row. The harm is the amount by which a business settles less, or less on time, than
+in the baseline. Sales are measured in face value, so a worse price doesn't count as harm.
 """
 
 from __future__ import annotations
@@ -23,8 +25,9 @@ _BUSINESSES: Final = {
     **dict.fromkeys(SALES, "sale"),
     **{kind: kind for kind in ("coupon", "redemption", "refund")},
 }
-_EXPECTED: Final = ("planned-refusal", "beyond-limits", "never-agreed")
-"""The endings that an expected refusal gives to a row that has failed."""
+_EXPECTED_REFUSALS: Final = ("planned-refusal", "beyond-limits", "never-agreed")
+"""The ``ending.kind`` of a row that didn't settle, but whose refusal the scenario expects. Such a
+row is *void*: it was not meant to settle."""
 
 
 class Match(NamedTuple):
@@ -41,7 +44,7 @@ class _Shortfall:
     def __init__(self) -> None:
         self.has_baseline = False
         self.amounts: Final[dict[Breach, int]] = {"failed": 0, "late": 0}
-        """``failed`` is what it settled less at all, and ``late`` what it settled less on time."""
+        """Baseline minus actual: "failed" for all that settled, "late" for what settled on time."""
 
     def add_baseline(self, row: Movement, account: str) -> None:
         self.has_baseline = True
@@ -66,8 +69,8 @@ class _Shortfall:
 def harms(
     matches: Sequence[Match], unmatched: Iterable[tuple[Movement, str]]
 ) -> dict[int, Fraction]:
-    """The faults' share in each late or failed row, by its position in ``matches``. The
-    ``unmatched`` rows exist only without faults.
+    """Returns the fraction of each late or failed row that the faults caused, by the row's position
+    in ``matches``. ``unmatched`` has the (row, account) pairs that exist only in the baseline.
 
     Each business has a shortfall against the run without faults. Its late and failed rows are
     blamed on the faults, one after the other, until that shortfall is used up.
@@ -76,8 +79,8 @@ def harms(
     for position, match in enumerate(matches):
         if breach := _breach(match.row):
             breaches.append((breach, match.row.is_void, position))
-    # Failed rows go first, because they also explain a part of what is missing on time. Among
-    # them, refusals that the scenario expects go last, and so stay void if others explain it all.
+    # Sort failed rows before late ones, because a failed row also accounts for value that is
+    # missing on time. Void rows sort after other failures, so they are blamed only for a remainder.
     breaches.sort()
 
     affected = {business_of(matches[position].row, position) for _, _, position in breaches}
@@ -114,7 +117,7 @@ def _blame(match: Match, breach: Breach, shortfall: _Shortfall) -> Fraction:
     row, account, twin = match
     size = _size(row, account)
     if twin and row.value(account) is None:
-        # The faults kept the amount from being fixed, so the twin's stands in for it.
+        # The faults kept the row's amount from ever being determined, so use the baseline's.
         size = _size(twin, account)
 
     harm = size
@@ -122,7 +125,8 @@ def _blame(match: Match, breach: Breach, shortfall: _Shortfall) -> Fraction:
         # This much is late, or fails, without the faults too.
         harm -= _size(twin, account)
 
-    # An obligation that arises only with the faults has no shortfall, yet its failure is theirs.
+    # If the business exists only in the run with faults, there is no baseline to fall short of.
+    # Its failure is then blamed on the faults in full.
     is_new_failure = breach == "failed" and not shortfall.has_baseline and not row.is_void
     if not is_new_failure:
         harm = min(harm, shortfall.amounts[breach])
@@ -133,7 +137,8 @@ def _blame(match: Match, breach: Breach, shortfall: _Shortfall) -> Fraction:
 
 
 def _breach(row: Movement) -> Breach | None:
-    if row.outcome in FAILURES or (row.ending and row.ending.kind in _EXPECTED):
+    """Returns whether a row failed or was late; None if neither."""
+    if row.outcome in FAILURES or (row.ending and row.ending.kind in _EXPECTED_REFUSALS):
         return "failed"
     return "late" if row.outcome == "late" else None
 

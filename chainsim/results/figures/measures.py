@@ -52,7 +52,11 @@ class Measures:
         self.view_changes: Final = self.history.views_entered
 
     def fields(self, table: str) -> dict[str, Any]:
-        """The figures that are declared as fields of a table of the summary, by field name."""
+        """Returns the figures that belong in one section of the JSON summary, by field name.
+
+        Each figure declares its path there. For example, ``fields("finality_us")`` has the key
+        "p99" for the figure whose path is "finality_us.p99".
+        """
         by_path = (
             (figure.metric.field.rpartition("."), figure.value) for figure in self.figures.values()
         )
@@ -79,13 +83,14 @@ class Measures:
 
     @property
     def finality_over(self) -> tuple[str, ...]:
-        """The names of the finality statistics that are only lower bounds, as requests are open."""
+        """The names of the finality statistics that are only lower bounds, because some requests
+        were still unanswered ("open") when the run ended."""
         names = self.fields("finality_us")
         return tuple(name for name in names if self.figures[f"finality_{name}"].at_least)
 
     @property
     def market(self) -> dict[str, int]:
-        """The measures of a market infrastructure, after the CPMI-IOSCO principles."""
+        """Settlement figures modelled on the CPMI-IOSCO principles for market infrastructures."""
         return self.fields("settlement.market") | self.unrecovered
 
     @property
@@ -102,11 +107,10 @@ class Measures:
         for client_rows in requests.by_client().values():
             for row, parts in requests.parts(client_rows):
                 if row.sent_us is not None or row.open:
-                    # The fifth part, the wait in the pool, counts only once the request is in a
-                    # batch.
-                    for times_us, part_us in zip(
-                        delays, parts[: 4 + bool(row.batch)], strict=False
-                    ):
+                    # `parts` splits the wait by REASONS. The last reason, the wait to be proposed,
+                    # counts only for a request that did get into a batch.
+                    counted = parts if row.batch else parts[:4]
+                    for times_us, part_us in zip(delays, counted, strict=False):
                         if part_us:
                             times_us.append(part_us)
         waits = {
@@ -138,7 +142,8 @@ class Measures:
             if batch := row.batch:
                 steps = row.sent_us, batch.proposed_us, batch.prepared_us, batch.executed_us
                 times = [at_us for at_us in (*steps, row.final_us) if at_us is not None]
-                # A batch that was proposed again in a later view goes back in time: left out.
+                # Skip a request with missing times, or with times out of order. The latter happens
+                # when its batch was proposed again in a later view.
                 if len(times) > len(STAGES) and times == sorted(times):
                     for span, (start, end) in zip(spans, pairwise(times), strict=True):
                         span.append(end - start)

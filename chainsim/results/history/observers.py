@@ -32,7 +32,9 @@ class _Watched:
         self.committees: dict[Digest, None] = {}
         self.liars: dict[NodeId, None] = {}
         self.skipped: dict[Sequence, int] = {}
+        """Verified height -> the number of blocks that were skipped on the way to it."""
         self.stopped = ""
+        """The reason why the observer halted; empty if it didn't."""
 
     def on_record(self, record: Record) -> None:
         match record:
@@ -53,7 +55,8 @@ class _Watched:
                 self.account_heights[record.account] = record.sequence
 
     def _age(self, chain: Reversible[Block]) -> tuple[int | None, tuple[str, ...]]:
-        """The time of the last verified block, and the accounts that changed after their proofs."""
+        """Returns how stale the observer's knowledge is: the time of its last verified block, and
+        the accounts whose balances have changed since it verified them."""
         time_us = None
         moved: Counter[tuple[str, str, str]] = Counter()
         oldest = min([self.height, *self.account_heights.values()])

@@ -44,7 +44,8 @@ REPAIRS: Final = ("disk-repaired", "state-piece-refused", "state-transferred")
 """The events by which a node repairs its state, or refuses a bad piece of one."""
 
 Place = tuple[int, Sequence, View]
-"""(epoch, height, view). The height is 0 unless views are rounds, which restart at each height."""
+"""Identifies a view within the whole run, as (epoch, height, view). The height is 0 unless the
+protocol has rounds, which restart at each height."""
 
 
 class Stop(msgspec.Struct):
@@ -101,7 +102,7 @@ class History:
         """The periods in which each node was down or paused, including before its first boot."""
         self.divergences: Final = Divergences()
         self.halts: Final[dict[NodeId, Reached]] = {}
-        """The last time at which each validator halted permanently."""
+        """Each validator's latest record of halting itself."""
         self.failed_boots: Final[dict[NodeId, list[int]]] = {}
         """The times at which each validator booted, found its vote log gone, and ended at once."""
         self.faults: Final[list[FaultLine]] = []
@@ -118,22 +119,23 @@ class History:
         self.decided_us: Final[dict[NodeId, int]] = {}
         """When each validator last decided a block, in protocols that report elections."""
         self.terms: Final[dict[View, int]] = {}
-        """When each term after the first began, with or without a winner, if messages show that."""
+        """Term -> the time of its first message, for the terms after the first, won or not."""
         self.evidence: Final[dict[tuple[NodeId, str], Misbehaviour | None]] = {}
-        """The first proof by (culprit, kind), in order of time."""
+        """The first proof of each (culprit, kind of misbehaviour), in order of time."""
         self.entered: Final[dict[int, int]] = {committee.epoch: 0}
         """When an honest validator first entered each epoch."""
         self.repairs: Final[dict[str, list[NodeId]]] = {}
-        """For each milestone in ``REPAIRS``, the nodes that reached it."""
+        """For each event in ``REPAIRS``, the nodes that reported it."""
         self.moves: Final[list[Moved]] = []
         """The switches of nodes between their two sites, in order of time."""
         self._routes: Final[dict[NodeId, list[Routed]]] = {}
         self._first: Final = committee
-        self._follows: Final[dict[NodeId, Committee]] = {}
-        """The committee of each node that has left the first epoch."""
+        self._committee_of: Final[dict[NodeId, Committee]] = {}
+        """The committee that each node follows; absent while the node is in the first epoch."""
         self._entries: Final[set[tuple[NodeId, int]]] = set()
-        """Each node with each later epoch that it has entered."""
+        """A pair (node, epoch) for each epoch after the first that a node has entered."""
         self._place: Place = (committee.epoch, 0, 0)
+        """The latest view whose leader was recorded."""
         self._first_term: Place | None = None
         self._proposer: NodeId | None = ""
         """The last block's proposer; None when reading a trace file, which has no blocks."""
@@ -160,17 +162,17 @@ class History:
         subscribe(Reached, self._on_election, (LEADER_ELECTED,))
         if self.protocol.elects:  # followers report no election: their decisions show the term
             subscribe(Reached, self._on_term, ("committed", LEADER_ELECTED))
-        if self.protocol.opaque:  # nor does a candidate, but its messages have the new term
+        if self.protocol.opaque:  # as in Raft, a lost election shows only in its messages' term
             subscribe(Signed, self._on_message)
 
     # Queries
 
     def has_caught_up(self, node: NodeId, admitted: int) -> bool:
-        """Whether a node that joined the validator set in epoch ``admitted`` has itself entered
-        that epoch, or a later one of its unbroken membership."""
+        """Whether a node that was admitted as a validator in epoch ``admitted`` has since entered
+        an epoch itself. Only the epochs before it left the validator set count."""
         later = (committee for committee in self.epochs.all() if committee.epoch >= admitted)
-        term = takewhile(lambda committee: node in committee, later)
-        return any((node, committee.epoch) in self._entries for committee in term)
+        tenure = takewhile(lambda committee: node in committee, later)
+        return any((node, committee.epoch) in self._entries for committee in tenure)
 
     def is_honest(self, node: NodeId) -> bool:
         return self._honest is None or node in self._honest
@@ -187,7 +189,7 @@ class History:
         )
 
     def sent_through(self, client: NodeId, node: NodeId) -> Spans:
-        """The times at which ``node`` was the entry node that a client used."""
+        """The times at which a client sent its requests through ``node``."""
         routes = self._routes.get(client, [])
         ends_us = [*(route.at_us for route in routes[1:]), NEVER_US]
         periods = zip(routes, ends_us, strict=False)
@@ -207,6 +209,8 @@ class History:
             if move.node == node and fault.from_us < move.at_us < until_us
         ]
         edges_us = [fault.from_us, *(move.at_us for move in moves), until_us]
+        # Each move alternates between the sites, so every second interval is at the site that was
+        # hit.
         return Spans(zip(edges_us[::2], edges_us[1::2], strict=False))
 
     def leader(self, committee: Committee, view: View) -> NodeId:
@@ -220,10 +224,10 @@ class History:
         ).node
 
     def abandoned(self, leader: NodeId) -> NodeId:
-        """The leader that validators between views have given up on.
+        """Returns the leader that an ongoing view change is meant to replace.
 
-        That is ``leader``, unless they are still entering its view and none has asked for the next.
-        Then it is the previous leader.
+        Usually that is ``leader``. But if ``leader``'s own view is only just being entered, and no
+        validator has asked for the next one, it is the leader of the view before.
         """
         epoch, height, view = self._place
         change = self.view_changes.get(self._place)
@@ -258,7 +262,8 @@ class History:
 
     @property
     def views_with_same_leader(self) -> int:
-        """The number of entered views whose leader also led just before, as after its restart."""
+        """The number of view changes that kept the leader, as when it restarts and is
+        re-elected."""
         return sum(
             change.primary == self.leader_before(change.entered_us)
             for change in self.view_changes.values()
@@ -280,6 +285,7 @@ class History:
         begun = takewhile(lambda term: term[1] >= from_us, reversed(self.terms.items()))
         terms = sorted(term for term, at_us in begun if at_us <= until_us)
         won = takewhile(lambda lead: lead.at_us >= from_us, reversed(self.leads))
+        # The last term is left out, because it hasn't ended.
         return len(set(terms[:-1]) - {lead.view for lead in won})
 
     # Blocks, views and leaders
@@ -304,11 +310,12 @@ class History:
                 self.leads.append(Lead(at_us, committee.epoch, view, node))
 
     def _place_of(self, record: Reached) -> Place:
-        epoch = self._follows.get(record.node, self._first).epoch
+        epoch = self._committee_of.get(record.node, self._first).epoch
         return epoch, record.sequence if self.protocol.rounds else 0, record.view
 
     def _change(self, record: Reached) -> ViewChange:
-        committee, place = self._follows.get(record.node, self._first), self._place_of(record)
+        """Returns the view change that a record belongs to, and creates it if it is new."""
+        committee, place = self._committee_of.get(record.node, self._first), self._place_of(record)
         if place not in self.view_changes:
             self.view_changes[place] = ViewChange(
                 committee=committee,
@@ -334,6 +341,7 @@ class History:
             self._lead(record.at_us, change.committee, record.sequence, record.view)
 
     def _on_round(self, record: Reached) -> None:
+        """Counts a requested round as entered once a quorum has called for it."""
         for node in self._requested_rounds.follow(record, self.committee.quorum):
             if node not in self._change(record).entered:
                 self._on_view(msgspec.structs.replace(record, node=node, event="new-view-entered"))
@@ -361,19 +369,21 @@ class History:
 
     def _on_message(self, record: Signed) -> None:
         if self.protocol.is_hosted and not self.elected:
-            return  # nothing shows that the rounds in its messages are the terms of leaders
+            return  # a user's protocol may have no leaders, and then its rounds are not terms
         if record.view > 1 and self.is_honest(record.node):
             self.terms.setdefault(record.view, record.at_us)
 
     def _on_epoch(self, record: Reached) -> None:
-        committee = self._follows[record.node] = self.epochs.at(record.sequence + 1)
+        committee = self._committee_of[record.node] = self.epochs.at(record.sequence + 1)
         self._entries.add((record.node, committee.epoch))
         if self.is_honest(record.node):
             self.entered.setdefault(committee.epoch, record.at_us)
         views = self.views.get(record.node)
         if views and views[-1][1:] != (0, True):
             views.append((record.at_us, 0, True))
-        if self._proposer is None and self.leads[-1].node:  # the new committee is unknown
+        # A trace file has no blocks, and so doesn't show the new committee. Mark the leader as
+        # unknown, and set a place so high that no later view records one.
+        if self._proposer is None and self.leads[-1].node:
             self._place = NEVER_US, 0, 0
             self.leads.append(Lead(record.at_us, self.leads[-1].epoch + 1, 0, ""))
 
@@ -400,34 +410,36 @@ class History:
             nodes.append(record.node)
 
     def _on_fault(self, record: FaultChanged) -> None:
-        places = self._periods.setdefault(record.index, [])
+        indices = self._periods.setdefault(record.index, [])
         if record.active:
             line = FaultLine(
                 kind=record.kind, nodes=record.nodes, from_us=record.at_us, index=record.index
             )
             self._add_period(line)
-        elif places and (last := self.faults[places[-1]]).until_us is None:
-            self.faults[places[-1]] = replace(last, until_us=record.at_us)
+        elif indices and (last := self.faults[indices[-1]]).until_us is None:
+            self.faults[indices[-1]] = replace(last, until_us=record.at_us)
 
     def _on_effects(self, record: FaultTouched) -> None:
+        """Attaches a fault's counted effects to its period. A fault that never began gets an empty
+        period, so that reports can say so."""
         from_us = record.at_us if record.since_us is None else record.since_us
         if record.since_us is None:
             never = FaultLine(kind=record.kind, nodes=(), from_us=from_us, index=record.index)
             self._add_period(replace(never, until_us=from_us, began=False))
-        for place in reversed(self._periods.get(record.index, ())):
-            if (line := self.faults[place]).from_us == from_us:
+        for index in reversed(self._periods.get(record.index, ())):
+            if (line := self.faults[index]).from_us == from_us:
                 line = replace(line, touched=record.touched, nothing=record.nothing)
-                self.faults[place] = replace(line, deeds=record.deeds or msgspec.UNSET)
+                self.faults[index] = replace(line, deeds=record.deeds or msgspec.UNSET)
             elif line.from_us < from_us:
                 break
 
     def _add_period(self, line: FaultLine) -> None:
         """Add a period in which a fault was active, replacing any note that it had not begun."""
-        places = self._periods.setdefault(line.index, [])
-        if places and not self.faults[places[-1]].began:
-            self.faults[places[-1]] = line
+        indices = self._periods.setdefault(line.index, [])
+        if indices and not self.faults[indices[-1]].began:
+            self.faults[indices[-1]] = line
         else:
-            places.append(len(self.faults))
+            indices.append(len(self.faults))
             self.faults.append(line)
 
     def _on_accused(self, record: Accused) -> None:
@@ -436,5 +448,5 @@ class History:
 
     def fault_periods(self) -> tuple[FaultLine, ...]:
         """The faults' periods by start time, then in the order in which the faults first began."""
-        lines = (self.faults[place] for places in self._periods.values() for place in places)
+        lines = (self.faults[index] for indices in self._periods.values() for index in indices)
         return tuple(sorted(lines, key=lambda line: line.from_us))

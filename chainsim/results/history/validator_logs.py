@@ -2,7 +2,7 @@
 signed proof of who caused them.
 
 A validator's log has the commit certificates of its decisions, and further records that its
-protocol supplies, such as messages of view changes.
+protocol supplies through ``Forensics`` hooks, such as the messages of view changes.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class Investigation(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Logs:
-    """The decisions and forensic records of the validators that are still honest."""
+    """The decisions and forensic records of the validators that no fault has made Byzantine."""
 
     def __init__(
         self, world: World, context: CheckContext, epochs: Epochs, scheme: Scheme, protocol: str
@@ -60,14 +60,15 @@ class Logs:
         self.epochs: Final = epochs
         self._decisions: Final[dict[NodeId, _Decisions]] = defaultdict(dict)
         self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = defaultdict(list)
-        # A flaw in the hooks of a user's protocol must not end a plain run.
+        # Only built-in protocols are asked, so that a bug in a user's hooks can't end a normal run.
         self._has_hooks: Final = protocol in PROTOCOLS and context.protocol.forensics is not None
+        # A validator can contradict itself only if it is Byzantine, or forgets its votes.
         reboots = any(fault.REBOOTS for fault in context.faults)
         may_forget = reboots and not context.conduct.remembers_votes
         may_contradict = may_forget or context.expects_byzantine
         self.are_kept = self._has_hooks and bool(context.faults) and may_contradict
-        """Whether logs are collected. They cost time and memory, so only runs that may need them
-        do."""
+        """Whether logs are collected. That costs time and memory, so it is off unless a validator
+        may contradict itself."""
 
     def expect_faults(self) -> None:
         """Prepares for faults that are added during the run; a proof may need earlier votes."""
@@ -97,7 +98,8 @@ class Logs:
         )
 
     def _committees(self) -> dict[int, Committee]:
-        """The committee of each epoch that a running honest validator can prove (rule 29)."""
+        """Returns the validator set of each epoch, as far as honest validators have a signed
+        checkpoint that proves it. An *epoch* is a period with one validator set."""
         if self._world.KIND == "processes":  # the nodes have exited: use their chain
             return {committee.epoch: committee for committee in self.epochs.all()}
         known = {0: self._context.committee}
@@ -143,6 +145,7 @@ class Logs:
             self._decided(record, record.block.certificate)
 
     def _reached(self, record: Reached) -> None:
+        """At a protocol event, asks the protocol's hook for the certificate or record behind it."""
         running = self._world.network.hosts[record.node].node
         if record.node not in self._context.honest or not isinstance(running, Validator):
             return

@@ -102,8 +102,12 @@ class Shown(msgspec.Struct, frozen=True):
 
 
 class RootCause(msgspec.Struct, frozen=True):
-    """Why a step failed or has no result: an absent party, a move, or the first step that went
-    wrong. That step is ``unfinished`` only if it is still open."""
+    """The underlying reason why a step failed or has no result.
+
+    ``kind`` is "absent" if a party was unreachable, and "move" if an investor's change of custodian
+    got in the way. Otherwise the cause is the first step that went wrong: it has "failed", or is
+    still "unfinished". The other fields describe that step.
+    """
 
     kind: Literal["absent", "failed", "unfinished", "move"]
     party: str
@@ -112,7 +116,7 @@ class RootCause(msgspec.Struct, frozen=True):
     """That step's position in the plan."""
     type: str
     source: str
-    """That step's place in the scenario."""
+    """The path of that step in the scenario file."""
     move: Overtake | msgspec.UnsetType = msgspec.UNSET
 
 
@@ -121,10 +125,10 @@ class StepResult(msgspec.Struct, frozen=True):
 
     text: str
     source: str
-    """Its place in the scenario."""
+    """The verb's path in the scenario file."""
     code: str
     result: str
-    """A predicate such as ``failed``."""
+    """The outcome in words that continue the sentence ``text``, such as "failed"."""
     reason: str
 
     def fate(self, cause: str = "") -> str:
@@ -184,7 +188,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     def warnings(self) -> list[Remark]:
         """A verb's remarks, apart from those that only confirm its success."""
         if self.subject == "verb" and self.covered and not self.remarks:
-            # An older run stored only the text, which may tell what a move left behind.
+            # An older run stored its remarks only as text. That may hold a warning, so treat it as
+            # one.
             return [Remark("caveat", self.covered)]
         return [remark for remark in self.remarks or () if remark.is_warning]
 
@@ -194,13 +199,13 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def title(self) -> str:
-        """The name for people, which for a limit is the label of its figure."""
+        """The name to display. For a limit on a figure, it is that figure's label."""
         labels = {f"metric {name}": metric.label for name, metric in METRICS.items()}
         return labels.get(self.name, self.name)
 
     @property
     def shown(self) -> Shown:
-        """What was wanted and what the run gave, for people."""
+        """The expected and the actual value, worded for display."""
         if self.missed_keys is not msgspec.UNSET:
             got = self.got if self.missed_keys else "all met anyway"
             return Shown(f"your changes made {self.wanted} optional", got)

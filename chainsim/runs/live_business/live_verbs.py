@@ -1,11 +1,13 @@
-"""Adds verbs to a running simulation, and reports their outcomes.
+"""Lets a user add payments, trades and other actions to a running simulation, and reports how they
+ended.
 
-A *verb* is an action such as ``pay``, which sends one or more transactions (*steps*). A verb with
-the same *reference* as an earlier one is a repetition, and gets that one's outcome. The verb
-``move`` takes customers to another custodian, with one *lane* of steps for each.
+A *verb* is an action such as ``pay``, which sends one or more transactions (*steps*). The
+simulation's *plan* lists all steps, and is computed before the run. A verb may have a *reference*,
+which is an idempotency key: a repetition sends nothing, and gets the first verb's outcome. The verb
+``move`` takes customers to another custodian; the steps for one customer are a *lane*.
 
-Added verbs are dispatched like those of a file. So appending them to the scenario, as a last
-workload ``Verbs(steps=...)`` in the order of their times, reproduces the run exactly.
+Appending the added verbs to the scenario, in time order and as a last workload
+``Verbs(steps=...)``, must reproduce the run exactly. If it might not, ``NeedsNewPlan`` is raised.
 """
 
 from __future__ import annotations
@@ -39,11 +41,11 @@ _NEEDING_STOCK: Final = frozenset({"VAULT_ATTEST", "COMMODITY_MINT"})
 
 
 class NeedsNewPlan(VerbError):
-    """Only a new simulation that has the verb in its plan can run it."""
+    """The verb can't be added to this run; a new simulation must be planned with it."""
 
 
 class SentVerb(msgspec.Struct):
-    """A verb of a simulation, and its progress."""
+    """A verb that is being tracked, and its progress."""
 
     verb: PlannedVerb
     submissions: list[Submission]
@@ -55,7 +57,7 @@ class SentVerb(msgspec.Struct):
     lanes: dict[str, VerbRun] = {}
     """Customer -> lane, for the lanes of a ``move`` that have ended."""
     outcome: VerbOutcome | None = None
-    """None until the verb has ended, and has released all that it can for now."""
+    """None until the verb has ended, including any clean-up that is possible so far."""
 
     @property
     def original(self) -> SentVerb:
@@ -64,19 +66,20 @@ class SentVerb(msgspec.Struct):
 
 
 class LiveVerbs:
-    """The verbs that are added to one simulation, and those of its plan that have a reference.
-    If the plan has any of those, the run must not have begun."""
+    """Adds verbs to one simulation and tracks them. It also tracks the scenario's own verbs that
+    have a reference, to detect repetitions; if there are any, create it before the run begins."""
 
     def __init__(self, simulation: Setup) -> None:
         self._simulation: Final = simulation
         self._scenario = simulation.scenario
-        """The scenario with the added verbs that bring newcomers."""
+        """The scenario, extended by each added verb that onboards a party or admits a validator."""
         context = context_of(simulation.scenario, simulation.genesis, simulation.keys)
         self.planner: Final = planner_after(context, len(context.workloads))
         self._amounts: Final = amounts_of(
             self.planner.names, comma_thousands=context.meanings.comma_thousands
         )
         self._followed: Final[dict[str, SentVerb]] = {}
+        """The tracked verbs, by id."""
         self.referenced: Final[dict[tuple[str, str], SentVerb]] = {}
         """(owner, reference) -> the first verb that has used that reference."""
         self._settlements: Final[dict[tuple[str, int, int], Receipt]] = {}
@@ -91,8 +94,7 @@ class LiveVerbs:
         return plain_verb(self._amounts, verb)
 
     def warning(self, verb: Verb) -> str:
-        """A warning about the price or the side effects of a ``plain`` verb; empty if there is
-        none."""
+        """Return a warning about the price or side effects of a normalised verb; "" if none."""
         if VERBS[verb.kind].may_upgrade and verb.at is not None:
             later = {step.type for step in self._simulation.plan if step.at_us >= verb.at}
             version = self.planner.governance.rules_before(verb.at)
@@ -100,12 +102,14 @@ class LiveVerbs:
         return price_warning(self.planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:
-        """Schedule a ``plain`` verb whose ``at`` is in the future. Raises ``VerbError``."""
+        """Schedule a verb that ``plain`` has normalised, and whose ``at`` is in the future. Calls
+        ``on_done`` with its outcome. Raises ``VerbError``."""
         assert verb.at is not None
         assert verb.wait is False, "the order of the plan is fixed before the run"
         world, nodes = self._simulation.world, self._simulation.nodes
         is_party = verb.admit in self.planner.names.roles
-        # A coalition doesn't sign the expulsion of a member, even if its fault was typed.
+        # Colluding Byzantine validators refuse to sign the removal of one of their own, so
+        # `as_signed` takes them off the signers. This holds for faults added during the run too.
         scenario, validators = self._simulation.scenario, self._simulation.genesis.committee.ids
         intended = submissions_of(self.planner, verb)
         submissions = [as_signed(scenario, step, validators) for step in intended]
@@ -125,7 +129,8 @@ class LiveVerbs:
         return sent
 
     def _check_later_steps(self, at_us: int, added: list[Submission]) -> None:
-        """Raise ``NeedsNewPlan`` if the saved scenario may plan other steps after ``added``."""
+        """Raise ``NeedsNewPlan`` if a step after ``at_us`` might have been planned differently, had
+        the planner known of ``added``. A step that ``is_typed`` was itself added during the run."""
         types = {step.type for step in added}
         for step in reversed(self._simulation.plan):
             if step.at_us < at_us:
@@ -170,6 +175,7 @@ class LiveVerbs:
                 self._settlements.setdefault(key, receipt)
 
     def _on_verb(self, run: VerbRun) -> None:
+        """Called by the dispatcher when a verb progresses; sets the outcome once it has ended."""
         sent = self._followed.get(run.verb.id.partition("/")[0])
         if sent is None:
             return
@@ -197,6 +203,7 @@ class LiveVerbs:
         sent.outcome = msgspec.structs.replace(outcome, leftovers=leftovers)
 
     def _judge(self, run: VerbRun) -> VerbOutcome:
+        """Derive an ended verb's outcome from its receipts; steps that weren't sent have None."""
         receipts = [self._receipt(step) for step in run.steps]
         receipts += [None] * (run.verb.length - len(receipts))
         clean_up = list(filter(None, map(self._receipt, run.clean_up)))
@@ -206,6 +213,8 @@ class LiveVerbs:
         return with_changes(outcome, run.verb.spec, receipts, operations)
 
     def _receipt(self, step: DispatchStep) -> Receipt | None:
+        """Return a step's receipt: the full one from the block for a settlement, else one built
+        from the reply that the client got."""
         answer, party = step.answer, step.plan.party
         if not isinstance(answer, records.Final) or (reply := outcome_of(answer.result)) is None:
             return step.receipt

@@ -1,9 +1,11 @@
 """Keeps a bank from pledging, for intraday credit, the securities that it still has to deliver.
 
-A planned draw of credit leaves free what the bank is to deliver that day. But only the run shows
-which earlier deliveries are still open (*arrears*), such as a trade that the buyer hasn't funded,
-and which of the day's own have already ended. So the dispatcher has ``Arrears.operation`` rewrite
-each draw and repayment just before it is sent. A *step* is a planned transaction.
+A bank draws credit each morning by pledging its securities, except an amount to ``keep`` for that
+day's deliveries. That amount is planned before the run, but the run may differ: an earlier delivery
+may still be open (in *arrears*), as when its buyer lacks cash, and one of today's may have ended.
+
+So the dispatcher, which sends the planned transactions (*steps*), has ``Arrears.operation`` correct
+each draw just before it is sent. Likewise, a repayment is told which securities to release first.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ _TYPES: Final = (
 
 
 class _Delivery(NamedTuple):
-    """Securities that are to leave a free balance."""
+    """Securities that a step will take out of an account's free balance on ``day``."""
 
     step: DispatchStep
     holding: Holding
@@ -45,7 +47,7 @@ class _Delivery(NamedTuple):
 
     @property
     def is_open(self) -> bool:
-        """Whether the step is still to come, or has only matched its trade."""
+        """Whether the securities have yet to leave. A DVP_MATCH only agrees on a later delivery."""
         step = self.step
         return step.state != "done" or (step.code == OK and step.plan.type == "DVP_MATCH")
 
@@ -59,15 +61,15 @@ class Arrears:
         self._today = self._yesterday = datetime.date.min
         self._proposals: Final[dict[str, tx.DvpPropose]] = {}
         self._open: Final[dict[DispatchStep | str, _Delivery]] = {}
-        """The open deliveries, keyed by the step that takes the securities or by a matched trade's
-        id."""
+        """The open deliveries. The key is the trade's id for a matched trade, else the step."""
         self._ended: Final[dict[Holding, Counter[datetime.date]]] = defaultdict(Counter)
         """The face value that was delivered or called off, by the day on which it was due."""
         self._draw_days: Final[dict[DispatchStep, datetime.date]] = {}
         self._pledged: Final[dict[str, set[Holding]]] = defaultdict(set)
         """The holdings against which each bank has drawn."""
         self._owed_until: Final[dict[DispatchStep, datetime.date]] = {}
-        """For each draw and repayment: the last day whose deliveries its plan takes as made."""
+        """For each draw and repayment: its plan assumes that all deliveries up to this day are
+        done. Those that are still open are thus arrears."""
 
     def on_due(self, step: DispatchStep) -> None:
         """Note a step that has become due, if it affects deliveries, credit or the calendar."""
@@ -100,11 +102,11 @@ class Arrears:
         if step.plan.type == "DVP_MATCH":
             day = max(self._today, trade.settlement_date or self._today)
             self._enter(trade.id, delivery._replace(day=day))
-        elif step.place is not None:  # an acceptance reserves the securities at once
+        elif step.place is not None:  # an ordered step; its acceptance reserves the securities
             self._enter(step, delivery)
 
     def _enter(self, key: DispatchStep | str, delivery: _Delivery) -> None:
-        if delivery.holding[1] not in self._currencies:
+        if delivery.holding[1] not in self._currencies:  # a holding is (account, asset)
             self._open[key] = delivery
 
     def _end(self, key: DispatchStep | str) -> None:
@@ -124,7 +126,7 @@ class Arrears:
                     self._end(value)
 
     def operation(self, step: DispatchStep) -> bytes | None:
-        """The transaction of a draw or repayment for what is owed now; None for other steps."""
+        """Return a draw or repayment, encoded and corrected for arrears; None for other steps."""
         if step not in self._owed_until:
             return None
         owed = self._owed(step)
@@ -145,7 +147,7 @@ class Arrears:
         return replace(transaction, body=body).encode()
 
     def _ended_on(self, day: datetime.date, holding: Holding) -> int:
-        """The face value that the plan keeps free on ``day`` for deliveries that have ended."""
+        """The face value of the deliveries that were due on ``day`` but have already ended."""
         ended = self._ended[holding].items()
         return sum(face for due, face in ended if payment_day(due, self._closed) == day)
 

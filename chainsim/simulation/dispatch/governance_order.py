@@ -1,21 +1,22 @@
-"""Finds the earlier changes of parties, licences and validators (*governance*) that a verb waits
-for.
+"""Makes a scenario's actions wait for the earlier *governance* actions on which they depend.
 
-A *verb* is a scenario's action, such as ``pay`` or ``admit``, and its transactions are *steps*.
-These rules hold even for a verb with ``wait = false``, which is outside the plan's order:
+A *verb* is an action such as ``pay``, and its transactions are *steps*. Governance verbs change who
+takes part: ``onboard`` registers a party, ``license`` and ``revoke`` change its licence, ``move``
+changes its custodian, and ``admit`` and ``expel`` change the validator set.
 
-- Every verb follows the onboarding and the licensing of the parties that it needs.
-- Every verb but a freeze follows its parties' *moves* to another custodian. If both verbs are in
-  the plan's order, that order sees to it.
+Normally a verb is *ordered*: it waits for earlier steps, and later ones wait for it. A verb with
+``wait = false`` is not, but a payment must still not overtake its payee's registration. So these
+rules hold for all verbs:
+
+- A verb waits for the onboarding and the licensing of the parties that it needs.
+- A verb other than a freeze waits for its parties' moves.
 - The changes of one licence keep their order.
-- A ``revoke`` follows its firm's admission as a validator if either has ``wait = true``, until the
-  new node counts as unresponsive.
-- ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
-  But an expulsion that leaves enough validators passes an admission that is held up by an authority
-  or by a node that is slow to catch up.
+- A ``revoke`` waits for its firm's ``admit`` if either has ``wait = true``. It stops waiting once
+  the firm's new node counts as unresponsive.
+- ``admit`` and ``expel`` keep their order, because each affects whether the next leaves a quorum.
+  An ``expel`` that leaves enough validators may, however, overtake an ``admit`` that is stuck.
 
-Nothing else waits, so an unresponsive licensor delays no expulsion, and a suspension comes
-unannounced. A verb that names a future validator waits for it for up to ``clients.patience``.
+There are no other waits, so an unresponsive licensor can't delay an expulsion, for example.
 """
 
 from __future__ import annotations
@@ -32,11 +33,13 @@ from scenarios.verbs.spec import PlannedVerb
 
 
 class GovernanceOrder:
-    """The verbs of governance, and the other registrations, that are due and have not ended."""
+    """Tracks the unfinished governance verbs and registrations, and says who must wait for them."""
 
     def __init__(self) -> None:
         self._by_subject: Final[dict[str, list[VerbRun]]] = defaultdict(list)
-        self._of_seats: Final[list[VerbRun]] = []
+        """The unfinished governance verbs, by the party that they change."""
+        self._set_changes: Final[list[VerbRun]] = []
+        """The unfinished ``admit`` and ``expel`` verbs, oldest first."""
         self._registrations: Final[dict[str, dict[DispatchStep, None]]] = defaultdict(dict)
         """By party: the steps outside verbs that register it, or open an account for it."""
 
@@ -50,46 +53,45 @@ class GovernanceOrder:
             if party in verb.newcomers:
                 run.registrations += self._registrations.get(party, ())
         if spec.admit or spec.expel:
-            if self._of_seats and _replaces(verb, self._of_seats[-1].verb):
-                self._of_seats.pop()
+            if self._set_changes and _replaces(verb, self._set_changes[-1].verb):
+                self._set_changes.pop()
             run.prerequisites += (
-                other for other in self._of_seats if _may_wait_for(verb, other.verb)
+                other for other in self._set_changes if _may_wait_for(verb, other.verb)
             )
-            self._of_seats.append(run)
+            self._set_changes.append(run)
         if run.verb.is_governance:
             self._by_subject[verb.parties[0]].append(run)
 
     def leave(self, run: VerbRun) -> None:
         """Forget a verb that is over."""
         subject = run.verb.parties[0] if run.verb.parties else ""
-        for runs in (self._of_seats, self._by_subject.get(subject, [])):
+        for runs in (self._set_changes, self._by_subject.get(subject, [])):
             if run in runs:
                 runs.remove(run)
         run.prerequisites.clear()
 
     def on_due(self, step: DispatchStep) -> None:
-        """Note a step outside verbs."""
-        if party := _party_served(step):
+        """Start tracking a step that belongs to no verb, if it registers a party or an account."""
+        if party := _registered_party(step):
             self._registrations[party][step] = None
 
     def on_done(self, step: DispatchStep) -> None:
-        """Forget a step outside verbs."""
-        if party := _party_served(step):
+        """Stop tracking a step that belongs to no verb."""
+        if party := _registered_party(step):
             self._registrations[party].pop(step, None)
 
     def unfinished_before(self, run: VerbRun, *, may_pass: bool = False) -> Iterator[DispatchStep]:
-        """Yield the steps for whose end a verb's first step still waits. With ``may_pass``, it
-        doesn't wait for the admission of another party that lacks its registration or licence,
-        or whose candidate is late."""
+        """Yield the steps that must end before the verb ``run`` can start. With ``may_pass``, it
+        overtakes any other party's ``admit`` that is stuck (see ``_is_held_up``)."""
         for step in run.registrations:
-            if step in self._registrations[_party_served(step)]:
+            if step in self._registrations[_registered_party(step)]:
                 yield step
         for other in run.prerequisites:
             if may_pass and other.verb.parties != run.verb.parties and _is_held_up(other):
                 continue
             if run.verb.spec.revoke and other.awaits_absent_node:
                 continue  # A firm must not put off its revocation by keeping its new node away.
-            if other.taking_effect:
+            if other.taking_effect:  # a step whose change of validators is not yet in force
                 yield other.taking_effect
             elif not other.failure and other.unfinished:
                 yield other.steps[-1]
@@ -99,7 +101,7 @@ def _is_held_up(run: VerbRun) -> bool:
     """Whether an ``admit`` waits for its party's registration or licence, or for a late node."""
     if not run.verb.spec.admit:
         return False
-    if run.candidacy:
+    if run.candidacy:  # only the new node's catching up remains
         return run.awaits_absent_node
     is_registering = run.succeeded < run.verb.length - 1
     unfinished = (other.verb.spec for other in run.prerequisites if other.unfinished)
@@ -110,12 +112,13 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     """Whether a verb waits for an earlier verb of governance about one of its parties."""
     spec = earlier.spec
     if spec.move:
+        # If both verbs are ordered, the later one waits anyway.
         return False in (verb.wait, earlier.wait) and not verb.spec.freeze
     if spec.expel or not _may_wait_for(verb, earlier):
         return False
-    if spec.admit and verb.spec.revoke:  # It would take away the seat that is being granted.
+    if spec.admit and verb.spec.revoke:  # The revocation would undo the admission.
         return bool(verb.wait or earlier.wait)
-    if spec.admit:  # Only with a second transaction does it register its party.
+    if spec.admit:  # An admission with several steps also registers its party.
         return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
     if spec.onboard:
         return True
@@ -125,19 +128,19 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
 def _may_wait_for(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     """Whether ``verb`` is allowed to wait for ``earlier``.
 
-    Later steps never skip a verb with ``wait = false``, so the whole market would wait behind an
-    ordered verb that followed one. Only a verb that needs the new party of ``earlier`` has no
-    choice.
+    An ordered verb must not wait for one with ``wait = false``, because all later steps, and thus
+    the whole market, would wait too. The exception is a verb that needs the party which ``earlier``
+    registers.
     """
     return verb.wait is False or earlier.wait is not False or earlier.spec.subject in verb.newcomers
 
 
 def _replaces(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
-    """Whether another validator proposes the same change, as it would if the first were cut off."""
+    """Whether ``verb`` repeats ``earlier`` from another proposer, as if the first were cut off."""
     return str(verb.spec) == str(earlier.spec) and verb.owner != earlier.owner
 
 
-def _party_served(step: DispatchStep) -> str:
+def _registered_party(step: DispatchStep) -> str:
     """The party that a step registers, or opens an account for; empty for any other step."""
     if step.plan.type not in ("PARTY_REGISTER", "ACCOUNT_OPEN"):
         return ""

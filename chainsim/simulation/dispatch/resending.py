@@ -1,16 +1,18 @@
-"""Decides which refused steps (planned transactions) are sent again, because what they lacked has
-come.
+"""Decides when to resend a transaction that was refused only because an earlier one was delayed.
 
-When a client is unresponsive, its steps are *deferred*: later ones go on, and may be refused for
-lack of them. A *key*, such as ``("account", "bank-a/cash")``, names something that a step provides
-or lacks (``scenarios.plan.refusal_causes``). A deferred step is *related* to a refusal, and may be
-its
-*remedy*, if it is planned earlier and provides a key that the refused step lacks.
+A scenario's *plan* lists its transactions (*steps*) in order. If a client is unresponsive, its
+steps are *deferred*, and later ones go on without them. Say that A's payment to B is deferred, and
+B's payment to C is then refused for lack of funds. B's step is *parked* until A's has succeeded.
 
-The refused step is *parked*. It is sent again when its remedy has succeeded, or when it is
-*credited*: a block brings its payer money from steps planned before it. Later money counts only to
-replace funds that overtaking steps have spent. A step with a ``reference`` has only one attempt,
-because the ledger keeps its first result.
+A *key*, such as ``("account", "bank-a/cash")``, names something that a step provides or lacks
+(``scenarios.plan.refusal_causes``). A parked step is sent again in one of three cases:
+
+- Its *remedy* has succeeded. That is an earlier deferred step that provides a key which it lacks.
+- It is *credited*: its payer has received money from a step that is planned before it.
+- It was *displaced*: its money had come, but later steps spent it first. Then any new money will
+  do.
+
+A step with a ``reference`` is never resent, because the ledger would repeat its first result.
 """
 
 from __future__ import annotations
@@ -30,7 +32,8 @@ from scenarios.plan.refusal_causes import Key
 
 _INDEX: Final = attrgetter("index")
 _ANY: Final[Key] = ("any", "")
-"""A key of every deferred step: through the ledger's queues, any step may bring money to anyone."""
+"""A key that every deferred step provides. Any step may set off queued payments, and so bring money
+to any account."""
 _LIFTING: Final = {
     order.lifted_by for order in RESTRAINTS.values() if order.stops in ("payer", "series", "market")
 }
@@ -67,10 +70,11 @@ class Resending:
         self._parked: Final = _Index()
         """The parked steps, by the keys that they lack."""
         self._succeeded: Final[dict[Key, list[DispatchStep]]] = defaultdict(list)
-        """The deferred steps that have succeeded, in order of time."""
+        """By key: the deferred steps that provided it and have succeeded, in order of time."""
         self._uncredited: Final = _Index()
         """The steps that lacked funds and have not been credited since, by their accounts."""
         self.credited: Final[set[DispatchStep]] = set()
+        """The steps that lacked funds, and have been credited since."""
         self._displaced: Final = _Index()
         """The parked steps whose funds have come, but were spent by steps that overtook them."""
 
@@ -96,8 +100,12 @@ class Resending:
         return is_first
 
     def remedy(self, refused: DispatchStep) -> DispatchStep | None:
-        """Return a related step that succeeded in the block of the refusal or later. Failing that,
-        return one that may still succeed, and park ``refused``. None: the refusal is final."""
+        """Return a deferred step that justifies resending ``refused``; None if the refusal is
+        final.
+
+        Preferably it is one that has already succeeded, but too late for ``refused``. Otherwise it
+        is an unfinished one, and ``refused`` is parked to wait for it.
+        """
         has_deferred = self._open.keys or self._succeeded
         if not has_deferred or not refusal_causes.may_be_repeated(refused.plan, refused.code):
             return None
@@ -111,9 +119,10 @@ class Resending:
         return self._park(refused, keys)
 
     def awaited_before(self, step: DispatchStep, *, is_covered: bool) -> DispatchStep | None:
-        """An earlier deferred step that ``step``, which gets only one attempt, should wait for.
+        """Return an earlier deferred step for which ``step`` should wait before its only attempt.
 
-        That is one that may lift a freeze, halt or pause, or bring funds unless ``is_covered``.
+        If ``step`` has its funds (``is_covered``), it waits only for the lifting of a freeze, halt
+        or pause. Otherwise it also waits for steps that may bring funds.
         """
         keys = refusal_causes.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
         if step.plan.need and not is_covered:
@@ -134,7 +143,8 @@ class Resending:
         return None
 
     def watch(self, refused: DispatchStep, code: str) -> bool:
-        """Look out for credits if a step lacked funds and may be repeated; return whether so."""
+        """Start tracking credits for a step that lacked funds and may be resent. Return whether it
+        is such a step."""
         if code not in refusal_causes.UNFUNDED or not refusal_causes.may_be_repeated(
             refused.plan, code
         ):
@@ -148,7 +158,8 @@ class Resending:
         self.credited.discard(step)
 
     def on_credit(self, account: str, position: int) -> list[DispatchStep]:
-        """Note money that belongs at a position of the plan; release the parked steps it is for."""
+        """Note that ``account`` got money from the step at ``position`` in the plan. Mark the later
+        steps that lacked funds there as credited, and unpark and return those that were parked."""
         steps = self._uncredited.steps.get(("account", account), [])
         later = steps[bisect_right(steps, position, key=_INDEX) :]
         self.credited.update(later)
@@ -157,14 +168,14 @@ class Resending:
         return [step for step in reversed(later) if self._parked.remove(step)][::-1]
 
     def park_unfunded(self, refused: DispatchStep) -> DispatchStep | None:
-        """Park a step until it is credited anew, and return an earlier deferred step that may
-        bring that about. None: there is no such step, so the refusal is final."""
+        """Park a step until it is credited again, and return an earlier deferred step that may
+        bring the money. If there is none, return None: the refusal is final."""
         self.credited.discard(refused)
         self.watch(refused, refused.code)
         return self._park(refused, [*_accounts(refused, refused.code), _ANY])
 
     def park_displaced(self, refused: DispatchStep) -> None:
-        """Park a step that has its funds by the plan until any money replaces them."""
+        """Park a step whose funds were spent by later steps, until any new money replaces them."""
         self.unwatch(refused)
         self._displaced.add(refused, _accounts(refused, refused.code))
 
@@ -185,7 +196,8 @@ class Resending:
         return remedy
 
     def on_done(self, step: DispatchStep) -> list[DispatchStep]:
-        """Release and return the parked steps whose ``remedy`` must be looked up again."""
+        """Note that a step has ended. Unpark and return the steps that may have waited for it; the
+        caller must ask for their ``remedy`` again."""
         self.unwatch(step)
         affected: set[DispatchStep] = set()
         for key in self._open.remove(step):
@@ -193,7 +205,7 @@ class Resending:
             end = len(parked)
             if step.code == OK and key != _ANY:
                 self._succeeded[key].append(step)
-            elif others:  # the steps behind it can still hope for it
+            elif others:  # steps after the next provider of this key stay parked, to wait for it
                 end = bisect_right(parked, others[0].index, key=_INDEX)
             affected.update(parked[bisect_right(parked, step.index, key=_INDEX) : end])
         released = sorted(affected, key=_INDEX)

@@ -1,15 +1,15 @@
 """Carries out the fault ``diverge``, under which a validator miscalculates one balance.
 
-That spoils the state root of this block and of all later ones. This module keeps the correct
-counterpart of each such *spoilt* block.
+From that block on, the validator's state root differs from everyone else's; such blocks are
+*spoilt*. Validators have no switch for this fault, so the simulator wraps their methods.
 
-Validators have no switch for this fault: the simulator wraps their execution from outside. The
-error is in the state alone, so a validator's receipts change only where that balance matters later.
+The validator is still honest, so the checks keep judging it. They must not report the injected
+error as a bug, yet must still see any real bug. So a spare ledger executes each spoilt block twice
+more, with and without the error:
 
-A diverged validator stays honest, and all checks go on judging it. For that, a spare ledger
-executes each of its blocks twice more: with the error, and without. If the first result is the
-validator's, the fault explains the block. The trace then has a ``Diverged`` record with that block,
-followed by the usual record with the correct one. Any other difference reaches the checks as it is.
+- If the result with the error equals the validator's, the fault explains the difference. The trace
+  gets a ``Diverged`` record with the spoilt block, and then the usual record with the correct one.
+- Otherwise the validator's block goes into the trace unchanged, for the checks to report.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class SpoiltBlock(NamedTuple):
 
 
 class Miscalculations:
-    """Makes validators miscalculate, and tells the trace which of their blocks that explains."""
+    """Makes validators miscalculate, and replaces the resulting blocks in the trace."""
 
     spec: ChainSpec
     """Set when the nodes are added to the world."""
@@ -74,10 +74,10 @@ class Miscalculations:
         self._world: Final = world
         self._has_begun = False
         self._due: Final[dict[NodeId, Touched]] = {}
-        """The validators whose miscalculation is not in the trace yet."""
+        """The validators whose error is not in the trace yet, each with its fault's effect
+        counter."""
         self._heights: Final[set[tuple[NodeId, Sequence]]] = set()
-        """The (validator, height) of each error. A validator repeats it when it replays its
-        disk."""
+        """The (validator, height) of each error, so that a replay from disk can repeat it."""
         self._spoilt: Final[dict[Digest, SpoiltBlock]] = {}
         self._since: Final[dict[NodeId, Sequence]] = {}
         """The first wrong height of each validator whose last recorded block is wrong."""
@@ -85,13 +85,14 @@ class Miscalculations:
         """The validators that have noticed their divergence, and stopped voting."""
         self._disqualified: dict[NodeId, Inability] = {}
         self._top = self._epoch_end = 0
+        """The highest executed block, and the highest one that ended an epoch."""
         self._spare: Ledger | None = None
 
     def begin(self, nodes: list[NodeId], touched: Touched) -> None:
         """Make ``nodes`` err in the next block that moves money."""
         for node in nodes:
             if self._due.setdefault(node, touched) is not touched:
-                touched.covered += 1
+                touched.covered += 1  # an earlier fault already applies to this node
         if not self._has_begun:
             self._has_begun = True
             for host in self._world.validators:
@@ -99,12 +100,13 @@ class Miscalculations:
                     self.wrap(host.node)
 
     def wrap(self, validator: Validator, *, is_twin: bool = False) -> None:
-        """Take over the execution of a validator's process, once the fault has begun."""
+        """Patch a validator's boot and block execution, once the fault has begun. A *twin* is the
+        second copy of a Byzantine validator, and makes no new error."""
         if not self._has_begun:
             return
         boot, append = validator._boot, validator._append  # noqa: SLF001 - it has no hook
         is_booting = False
-        erred_for: Touched | None = None
+        erred_for: Touched | None = None  # the fault for which this process has already erred
 
         def booting(event: Boot) -> list[Effect]:
             nonlocal is_booting
@@ -112,7 +114,8 @@ class Miscalculations:
             effects = boot(event)
             is_booting = False
             if cause_of(validator.halted) is Cause.DIVERGED and validator.id not in self._muted:
-                # The last process wrote its decision to stop voting, and ended before the trace.
+                # The previous process recorded its halt on disk, but crashed before reporting it
+                # to the trace. Report it now, before any other protocol event.
                 steps = (n for n, effect in enumerate(effects) if isinstance(effect, Milestone))
                 halt = Milestone("halted", 0, validator.ledger.height, cause=validator.halted)
                 effects.insert(next(steps, len(effects)), halt)
@@ -134,11 +137,12 @@ class Miscalculations:
         vars(validator).update(_boot=booting, _append=appending)
 
     def _forget(self, validator: Validator) -> None:
-        """Count a validator again that has lost its decision to stop voting, as with a new disk.
-        If it still has wrong blocks, their replay shows that."""
+        """Treat a halted validator as voting again, after it has lost the record of its halt, as
+        with a new disk. If it still has spoilt blocks, replaying them marks it as diverged
+        again."""
         node = validator.id
         if not validator.ledger.height:
-            # Only a replay of its own disk repeats the error, and not blocks that it fetches.
+            # Its disk is empty, so it will fetch the blocks anew, and must not repeat the error.
             self._heights.difference_update([place for place in self._heights if place[0] == node])
         self._muted.remove(node)
         self._since.pop(node, None)
@@ -202,7 +206,7 @@ class Miscalculations:
     # The trace
 
     def record(self, record: Record) -> None:
-        """Write a validator's record to the trace, with what the fault explains of it."""
+        """Write a validator's record to the trace, replacing a spoilt block by the correct one."""
         if not self._heights:
             self._world.recorder.record(record)
             return
@@ -246,13 +250,14 @@ class Miscalculations:
     def _disqualify(self, at_us: int) -> None:
         """Record which diverged validators can't help to decide further blocks.
 
-        No other validator signs a diverged one's checkpoints. So, even if it never notices, its
-        votes are of use only up to the end of its window, or of the epoch (PBFT rules 10 and 27).
+        A diverged validator's checkpoints match no others, so none becomes stable for it. Even if
+        it never notices, it can vote only until its window of sequence numbers or the epoch ends.
         """
         parameters = self.spec.parameters
         states = dict.fromkeys(sorted(self._muted), Inability.MUTED)
         if not self.spec.declared.opaque:
             for node, since in self._since.items():
+                # The last checkpoint before the first spoilt block.
                 agreed = since - 1 - (since - 1) % parameters.checkpoint_interval
                 if self._top >= agreed + parameters.window or self._epoch_end >= since:
                     states.setdefault(node, Inability.DISPUTING)

@@ -5,11 +5,12 @@
        └───────── repaired ───────────┘
 
 A move is a crash and a boot from the same disk in another city. So the new site has all that was
-durable, and the two never run at once. The site that is not in use is the *spare*. Each active
-fault (``Window``) stays with the site that it hit.
+durable, and the two never run at once. The site that is not in use is the *spare*. A ``Window`` is
+an active fault; it stays with the site that it hit, so a move can escape it.
 
-In a ``partition``, a standby whose city isn't named joins the unlisted validators, or else the
-largest group. A client doesn't move because a node elsewhere, through which it sends, has failed.
+Under a ``partition`` fault that doesn't name the spare's city, the spare is in the group of the
+unlisted validators, or else in the largest group. A client moves only if its own site is hit, and
+not if just the node through which it sends has failed.
 """
 
 from __future__ import annotations
@@ -80,7 +81,8 @@ class Standbys:
     def _on_due(self, now_us: int, _event_id: int, host: SimHost) -> None:
         if self._due_us.get(host) != now_us:
             return
-        self._due_us[host] = now_us - 1  # overdue from now on, so that a repair moves it at once
+        # Mark the move as overdue, so that `review` makes it as soon as the spare is repaired.
+        self._due_us[host] = now_us - 1
         if any(self._outages_of_spare(host)):
             self._blame_spare(now_us, host)
             return
@@ -89,15 +91,16 @@ class Standbys:
         self.review(now_us)
 
     def _blame_spare(self, now_us: int, host: SimHost) -> None:
-        """Count a move that is overdue as an effect of the faults of the other site."""
+        """If faults at the spare site block an overdue move, record that among their effects, so
+        that the report doesn't call them harmless."""
         if self._due_us[host] < now_us:
             for window in self._outages_of_spare(host):
                 is_first = not window.touched.counts
                 if window.planned.fault.hits_both_sites and not is_first:
-                    continue  # its tally already says what it does to the node
+                    continue  # its effect on this node has been counted at the present site
                 window.stops(host)
                 if is_first and window.rules:
-                    # A fault's links count as impaired from its first effect on, whatever that is.
+                    # This is the fault's first effect, from which its links count as impaired.
                     self._world.network.transmission.struck(now_us)
 
     def _move(self, now_us: int, host: SimHost) -> None:
@@ -120,8 +123,10 @@ class Standbys:
         """Whether a fault keeps the host's present site down, paused or cut off."""
         if host.paused or (not host.up and self._processes.holds_down(host)):
             return True
-        # If links fail elsewhere, the node may reach too few as well, but a move would not help.
+        # Only cuts at the host's own site count. A move wouldn't help against those elsewhere.
         is_hit = any(self._cuts_off(window, host, host.city) for window in self._active)
+        # A client is out if the service is unusable for it. If the validators are voting and it can
+        # use them, it is fine even without links to a quorum.
         if is_hit and host.id in self.availability.clients:
             obstacle = self.availability.obstacles().get(host.id)
             if obstacle and obstacle.kind != "degraded":
@@ -134,6 +139,7 @@ class Standbys:
         """Yield the active faults that keep the host's other site from taking over."""
         city = host.spare_city
         for window in self._active:
+            # Whether the fault crashes or pauses nodes, or keeps this one from restarting.
             stops = any(window.of(Down)) or any(window.of(Freeze))
             stops = stops or host.instance in window.held_down
             if (stops and window.hits_site(host, city)) or self._cuts_off(window, host, city):

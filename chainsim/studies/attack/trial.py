@@ -38,7 +38,7 @@ class Signed(NamedTuple):
     body: tx.AnyBody
     code: str = OK
     is_theirs: bool = False
-    """Whether all signers are the group's own."""
+    """Whether the group holds the keys of all signers."""
 
 
 class Holding(NamedTuple):
@@ -112,11 +112,13 @@ class Opening(Sandbox):
                 self.execute(step.signers, step.body)
         parties = self.ledger.values(kinds.PARTY)
         self.members: Final = [party.id for party in parties if party.id in group]
+        """The ids of the dishonest parties."""
         self.others: Final = {party.role: party.id for party in parties if party.id not in group}
         """One party of each role outside the group."""
         self.debt: Final = [
             series for series in self.ledger.values(kinds.SERIES) if not series.metal
         ]
+        """All bonds and bills, that is, the securities that aren't tokens for metal."""
         self.holdings: Final = self._samples(group)
         self.victims: Final = [
             holding for holding in self.holdings if holding.party.id not in group
@@ -124,8 +126,11 @@ class Opening(Sandbox):
         """The sample holdings of the parties outside the group."""
 
     def _samples(self, group: Collection[str]) -> list[Holding]:
-        """The largest holding of each member, and of each kind of party that the rules tell apart.
-        Investors come first, so that the evidence shows what could happen to one of them."""
+        """Returns a few representative holdings, so that trials needn't try every account.
+
+        For each member of the group, and each ``_kind`` of outsider, these are the largest holding
+        of cash and the largest of securities. Investors come first, so that reports show them.
+        """
         cash = self.ledger.genesis.currencies
         balances: dict[str, list[tx.Money]] = {}
         for id_, asset, balance in self.ledger.holdings():
@@ -143,7 +148,8 @@ class Opening(Sandbox):
         return list(samples.values())
 
     def _kind(self, holding: Holding, group: Collection[str]) -> object:
-        """A party's role and standing, and how it depends on the group."""
+        """Returns a key that is equal for holders whom the ledger treats alike: role, licence,
+        verification, and whether the group is their custodian or vouches for their identity."""
         party, account = holding.party, self.ledger.get(kinds.ACCOUNT, holding.account)
         assert account is not None
         identity = self.ledger.get(kinds.CLAIM, party.id, "identity", "")
@@ -153,7 +159,7 @@ class Opening(Sandbox):
 
 
 class Trial(Sandbox):
-    """One sequence on a copy of the opening. The ledger alone decides what succeeds."""
+    """One attempted misuse: a sequence of transactions on a private copy of the opening state."""
 
     def __init__(self, opening: Opening) -> None:
         super().__init__(Ledger(opening.ledger.genesis, has_roots=False), opening.numbers)
@@ -162,10 +168,11 @@ class Trial(Sandbox):
         self.keys: Final = list(opening.members)
         """The parties for which the group can sign."""
         self.steps: Final[list[Signed]] = []
-        """The transactions so far that count as evidence."""
+        """The transactions so far that the report will show as evidence of the misuse."""
 
     def copy(self) -> Trial:
-        """A trial in the same state, provided that all of this one's changes are in ``steps``."""
+        """Returns a copy, made by replaying ``steps``. Changes that aren't in ``steps`` are
+        lost."""
         other = Trial(self.opening)
         other.keys[:] = self.keys
         for step in self.steps:
@@ -196,11 +203,13 @@ class Trial(Sandbox):
         return self._send_as_any(self.keys, body)
 
     def routine(self, body: tx.AnyBody) -> bool:
-        """Send ordinary business that harms no party, so that others may sign it too."""
+        """Send a harmless transaction, such as opening the next day. If the group may not send it,
+        honest parties do, as they would in normal business."""
         return self.do(body) or self._send_as_any([*self.opening.others.values(), *self.keys], body)
 
     def is_refused(self, party: str, body: tx.AnyBody) -> bool:
-        """Whether a party's transaction fails for another reason than its own lack of funds."""
+        """Send a party's transaction, and return whether it was refused; if so, keep it as
+        evidence. A refusal for lack of funds doesn't count."""
         code = self.execute([party], body)
         if code in (OK, E_FREE_BAL):
             return False

@@ -1,9 +1,11 @@
-"""Screens all outages of a stress test, and then confirms those that its outputs rely on.
+"""Runs a stress test in two passes: it estimates every outage, then simulates the worst in full.
 
-*Screening* is a quick estimate from a run without consensus, and *confirming* is a full run. Each
-outage is a *task*, known by its index, and its result is a *row*. The tasks of one *market* have
-the same settings and seed. Their full runs can branch off one *shared run* without faults
-(``shared_run.py``), in forked processes.
+*Screening* is the quick estimate, from a run without consensus. *Confirming* is the full run. Each
+outage is a *task*, known by its index, and its result is a *row* of the ranking. Tasks come in
+*rounds*: each day and seed has its own, and a search for bad start times adds more.
+
+Tasks with the same settings and seed form a *market*. Their runs are equal until the outage begins,
+so they can be forked, as processes, from one *shared run* without faults (``shared_run.py``).
 """
 
 from __future__ import annotations
@@ -49,7 +51,8 @@ MAX_SHARED_RUNS: Final = 8
 MEETS_ORDER: Final = (
     "such an outage or its backlog could meet an authority's order, its lifting or a vault's report"
 )
-"""Why screening discards some estimates: it can't tell what comes first in such a race."""
+"""The reason shown for skipping an estimate. Screening can't tell whether a delayed payment would
+come before or after such an event."""
 
 
 def confirming(count: int) -> str:
@@ -73,9 +76,11 @@ class ScreenedRuns(Runs):
         falls_back: bool = False,
         preview: Callable[[Ranking, int], None] = lambda _ranking, _count: None,
     ) -> None:
-        """``confirms`` selects the full runs, besides the longest halts. What can't be screened
-        raises ``Refused``, unless the test ``falls_back`` on full runs. ``preview`` receives the
-        screened ranking before it is confirmed, and the number of rows that are confirmed first."""
+        """``confirms`` picks the rows to run in full; those with the longest halts always are.
+
+        A scenario that can't be screened raises ``Refused``, or runs in full if ``falls_back`` is
+        set. ``preview`` is called between the passes, with the ranking and the number to confirm.
+        """
         if not falls_back:
             require_screenable(variants.figure, variants.scenarios.values())
         super().__init__(variants, seeds, say, grid=grid)
@@ -109,7 +114,7 @@ class ScreenedRuns(Runs):
     def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
         """Screen each round of tasks, and then run the selected rows in full."""
         for indexes in self._rounds():
-            # The rows are grouped by their obstacle, so that many markets need only one sentence.
+            # Group the tasks that can't be screened by the reason, to print each reason only once.
             unscreened: dict[str, list[int]] = {}
             for market in self._by_market(indexes):
                 obstacle = MEETS_ORDER
@@ -128,14 +133,15 @@ class ScreenedRuns(Runs):
         self._screenings.close()
         if wanted := self._unconfirmed():
             self._preview(self.ranking(asks_screening=True, is_provisional=True), len(wanted))
-        # A full run may cost less than its estimate, which brings another row to the top.
+        # A full run may show less harm than its estimate, and so bring an unconfirmed row to the
+        # top.
         while wanted := self._unconfirmed():
             self._planned += len(wanted)
             run_in_full(self._restore(wanted, is_screened=False))
 
     def _counted(self, indexes: Sequence[int]) -> str:
-        """A phrase on the outages of one round, which explains why their number differs from the
-        announced one: the search adds some, and each day and seed has a round of its own."""
+        """Words the size of a round, such as "the next 40 outages (30 regular, 10 added by the
+        search)". The details explain why it differs from the number announced at the start."""
         outages = [self._variants.outages.get(self._tasks[index][1]) for index in indexes]
         words = "the next " * (len(indexes) < self.total) + plural(len(indexes), "outage")
         if added := sum(outage.is_added for outage in outages if outage):
@@ -154,6 +160,7 @@ class ScreenedRuns(Runs):
         ]
 
     def _screen_here(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
+        """Screen one market's tasks in forks of this process."""
         tasks = {index: self._tasks[index] for index in indexes}
         settings, _ = self._market_of(indexes[0])
         screening = self._screenings.of(tasks[indexes[0]][0], settings)
@@ -172,13 +179,13 @@ class ScreenedRuns(Runs):
                 branches.append(market_tasks)
             else:
                 self._run_from_start(forks, market_tasks)
-        # The shared runs of an earlier round are used before others displace them.
+        # Begin with the markets whose shared run is still in memory, before it is evicted.
         branches.sort(key=lambda market_tasks: self._market_of(market_tasks[0]) not in self._shared)
         room = _room_for_shared_runs(forks)
         for first in range(0, len(branches), room):
             batch = branches[first : first + room]
             self._share(forks, batch)
-            # The longest branches begin first, so that the jobs end at about the same time.
+            # An earlier outage leaves more to simulate. Start those first, to balance the jobs.
             for index in sorted(chain(*batch), key=lambda index: start_us(self._tasks[index][0])):
                 shared = self._shared[self._market_of(index)]
                 shared.start(index, partial(self._save, index), self._tasks[index])
@@ -186,16 +193,17 @@ class ScreenedRuns(Runs):
         forks.wait()
 
     def _can_share(self, indexes: Sequence[int]) -> bool:
-        """Whether all tasks of the market of these ones can branch off a shared run."""
+        """Whether every task in the market of ``indexes`` can be forked from a shared run."""
         return all(can_branch(scenario) for scenario, _ in self._tasks_like(indexes[0]).values())
 
     def _tasks_like(self, index: int) -> dict[int, tuple[Scenario, Point]]:
+        """All tasks of the same market as task ``index``."""
         market = self._market_of(index)
         return {n: task for n, task in enumerate(self._tasks) if self._market_of(n) == market}
 
     def _share(self, forks: Forks[RunRow], groups: Sequence[Sequence[int]]) -> None:
-        """Begin the shared runs for these groups of tasks, in place of others if there is no room.
-        Each group is of one market, and has the tasks that are most likely to run."""
+        """Start a shared run for each group's market, evicting an unused one if there is no room.
+        A group lists those tasks of its market that are most likely to be run in full."""
         markets = {self._market_of(market_tasks[0]): market_tasks for market_tasks in groups}
         for market, market_tasks in markets.items():
             if market in self._shared:
@@ -215,6 +223,8 @@ class ScreenedRuns(Runs):
             forks.start(run, partial(self._save, index))
 
     def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
+        """Screen tasks in batches, on an executor with ``count`` workers."""
+
         def save(rows: Mapping[int, RunRow]) -> None:
             for index, row in rows.items():
                 self._save(index, row)

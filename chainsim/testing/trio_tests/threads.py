@@ -1,12 +1,11 @@
-"""Finds out whether the threads of trio's default limiter work, or wait for trio.
+"""Tells whether any of trio's worker threads is busy, as opposed to waiting for the event loop.
 
 The simulated clock of an async test stands still while such a thread works. It must move on while
 the thread waits in ``from_thread.run``, because that call may need simulated time.
 
-Trio documents that ``to_thread.run_sync`` calls its limiter's
-``acquire_on_behalf_of``, and that ``from_thread.run`` runs its function in a copy of the thread's
-context, either in the task that started the thread or in a system task. Each thread is judged on
-its own, so that no other waiting task or thread can make up for one that works.
+This relies on two documented facts. ``to_thread.run_sync`` calls ``acquire_on_behalf_of`` on its
+capacity limiter, with a *borrower* object for the thread. ``from_thread.run`` runs its function in
+a copy of the thread's context, either in the task that started the thread or in a system task.
 """
 
 from __future__ import annotations
@@ -20,12 +19,12 @@ from chainsim.testing.trio_tests.trio_seed import ThreadCall, thread_calls
 
 
 class DefaultThreads:
-    """Follows the default limiter of the current ``trio.run``."""
+    """Tracks the threads that use the default capacity limiter of the current ``trio.run``."""
 
     def __init__(self) -> None:
         self._limiter: Final = trio.to_thread.current_default_thread_limiter()
         self._hosts: dict[object, tuple[trio.lowlevel.Task, Context]] = {}
-        """For each borrower of a token: the task that started the thread, and its context then."""
+        """Borrower -> the task that started the thread, and that task's context at the time."""
         acquire = self._limiter.acquire_on_behalf_of
 
         async def acquire_and_note(borrower: object) -> None:
@@ -50,7 +49,7 @@ class DefaultThreads:
             return True
         if call.borrower not in self._hosts:  # the thread has another limiter
             return False
-        if call.is_abandoned:  # its task has gone on, and may be serving a later thread
+        if call.is_abandoned:  # its task was cancelled and went on, perhaps to start another thread
             return False
         task, own_context = self._hosts[call.borrower]
         # While the task serves the call, it runs in a copy of the thread's context.

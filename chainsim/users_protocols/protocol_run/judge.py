@@ -1,8 +1,8 @@
-"""Checks a run of a user's protocol for safety, with those checks of a full simulation that need no
-ledger.
+"""Checks the safety of a user's consensus protocol, in a run that has no ledger or clients.
 
-A *token* is a string that stands for a batch of requests. A *claim* is a node's statement of an
-invariant, such as its vote in a round.
+It reuses the checks of a full simulation; the small subclasses here adapt them. In such a run,
+nodes decide a *token* for each log index: a short string that stands for a batch of requests. A
+node may also make *claims*: statements, such as its vote in a round, that must stay consistent.
 """
 
 from __future__ import annotations
@@ -30,10 +30,11 @@ from scenarios.schema import Scenario
 
 
 class _Decisions(Agreement):
-    """Agreement on decisions, since no block is executed."""
+    """Checks that nodes agree on what they decide; there are no executed blocks to compare."""
 
     def _text(self, record: AtHeight) -> Text:
-        """A decision in the words of an account, which can put its names into the arguments."""
+        """Describes a decision for a report. The token is a separate argument of the text, so that
+        the report can replace it by its own name."""
         assert type(record) is Reached
         what = "a no-op" if record.digest == NULL_DIGEST else token_of(record.digest)
         return Text("{} as block {}", what, record.cause) if record.cause else Text("{}", what)
@@ -46,21 +47,22 @@ class _Decisions(Agreement):
 
 
 class _Elections(OneLeader):
-    """Elections, which a protocol need not report."""
+    """Checks for one leader per term. It is listed in the results only if elections were
+    reported."""
 
     def is_listed(self) -> bool:
         return not self.empty()
 
 
 class _Tokens(Validity):
-    """Validity of tokens, since no request is executed."""
+    """Checks that only valid tokens are decided. It is listed in the results only if it fails."""
 
     def is_listed(self) -> bool:
         return bool(self.findings)
 
 
 class Judge:
-    """Takes what the honest nodes decide, claim and report. A run ends at its first violation."""
+    """Feeds the honest nodes' decisions, claims and elections to the checks, until one fails."""
 
     def __init__(self, scenario: Scenario, byzantine: Collection[str]) -> None:
         protocol = declared(scenario)
@@ -85,7 +87,7 @@ class Judge:
         """The time, node, index, token and block of each honest decision of a valid token."""
 
     def take(self, at_us: int, node: str, fact: Milestone | Claim) -> None:
-        """Take a fact that the rules have derived from a node's report."""
+        """Pass a node's claim, election or decision to the check that is responsible for it."""
         if isinstance(fact, Claim):
             self._pass(self._claims, Claimed(at_us, node, fact))
             return
@@ -98,6 +100,7 @@ class Judge:
             self._pass(self._agreement, record)
 
     def tested_invariant(self, at_us: int, node: str, violation: str) -> None:
+        """Record a call of the protocol's own invariant; ``violation`` is empty if it held."""
         self._pass(self._invariant, InvariantTested(at_us, node, violation))
 
     def _pass(self, check: Check, record: Record) -> None:

@@ -1,4 +1,10 @@
-"""Prints a timeline as plain text: one paragraph for each step, with a lane for each node."""
+"""Prints the *timeline* of a run as plain text, so that a user can debug their own protocol.
+
+A *step* is one event at a node, such as a received message, with its *effects*: what the node sent,
+wrote or decided in response. Each step is a paragraph, and each node has a column (*lane*) in the
+margin. A *claim* is a statement that a node makes for the checks to verify. A *token* is a short
+string that stands for a batch of requests.
+"""
 
 from __future__ import annotations
 
@@ -16,18 +22,20 @@ from chainsim.users_protocols.timeline.steps import MAX_TEXT, UNSENT, Item, Time
 BRIEF: Final = 110
 FILTERED: Final = 400
 COMPLETE: Final = 2 * MAX_TEXT
-"""The characters of a message or record that are shown by default, with a filter, and with all."""
+"""The three levels of detail, as the number of characters shown of a message or record: by default,
+when the user filters the steps, and when the user asks for everything."""
 DECISIVE: Final = 300
 """The characters of a violating event that are shown by default."""
 MARGIN: Final = 12
-"""A text is not cut to save this many characters, or this soon after a token."""
+"""The slack in cutting a text: it may be this much too long, and this much stays after a token."""
 MAX_EFFECTS: Final = 4
 """The number of different effects of one step that are shown by default."""
 MAX_LANES: Final = 10
-"""With more nodes, only their names show whose step it is."""
+"""The maximum number of lanes. With more nodes, the lanes are left out."""
 OLD_US: Final = 50_000
 """A message that is older than this at its receipt is shown with the time of its sending."""
 
+# For shortening texts: a quoted JSON key, a long hexadecimal hash, and a message's "kind" field.
 _KEY: Final = re.compile(r'(?<=[{,]) ?"(\w+)": ?')
 _HASH: Final = re.compile(r"(?<=['\"x])([0-9a-f]{8})[0-9a-f]{24,}\b")
 _OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
@@ -36,7 +44,8 @@ _OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
 class View:
     """Formats a timeline's steps, cutting each message or record to ``length`` characters.
 
-    The shortest form shows only the claims about ``key``, and always the decision of ``index``.
+    The ``marked`` steps are those that violate a check. ``key`` and ``index`` name the claim and
+    the log position in dispute; the briefest form hides other claims, but never that decision.
     The lines have these marks:
 
     - ``0.055067``: The virtual time in seconds, whatever the node's own clock shows.
@@ -62,30 +71,31 @@ class View:
 
     def __init__(
         self,
-        every: list[TimelineStep],
+        steps: list[TimelineStep],
         marked: list[TimelineStep],
         width: int,
         length: int,
         key: str = "",
         index: int = 0,
     ) -> None:
-        self._lanes = sorted({step.lane for step in every} - {""})
-        self._times_us = {step.number: step.at_us for step in every}
-        self._time_width = len(_time(every[-1].at_us))
+        self._lanes = sorted({step.lane for step in steps} - {""})
+        self._times_us = {step.number: step.at_us for step in steps}
+        self._time_width = len(_time(steps[-1].at_us))
         self._index = index
         decisions = [item for step in marked for item in step.effects if _decides(item, index)]
         self._tokens = {token for decision in decisions for token in decision.tokens}
-        self._marked, self._width, self._length, self._key = marked, width, length, key
+        self._marked, self._key = marked, key
+        self._width, self._length = width, length
 
     def lines(self, shown: list[TimelineStep]) -> Iterator[str]:
         name_width = max(map(len, self._lanes), default=0)
         indexes = {step.event.index for step in shown if step.lane}
-        before = 0
+        previous = 0
         for step in shown:
-            gap = "⋮" if step.number > before + 1 else " "
+            gap = "⋮" if step.number > previous + 1 else " "
             head = f"{_time(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
             head += f"{step.lane:<{name_width}} "
-            before = step.number
+            previous = step.number
             sent_us = step.event.synced_us or self._times_us.get(step.cause, step.at_us)
             length = max(self._length, DECISIVE) if step in self._marked else self._length
             event = _words([step.event], length, self._tokens)
@@ -96,6 +106,7 @@ class View:
                 yield from _wrapped(words, " " * len(head) + "→ ", self._width)
 
     def _gutter(self, step: TimelineStep) -> str:
+        """Draws a step's lanes: a mark in its node's column, or a bar across all for a fault."""
         mark = "✗" if step in self._marked else "●"
         if len(self._lanes) > MAX_LANES:
             return mark
@@ -109,6 +120,8 @@ class View:
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
     def _effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
+        """Describes a step's effects, one per line. Effects that differ only in their peer are
+        grouped, so that a broadcast takes one line."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
             effects,
@@ -122,31 +135,34 @@ class View:
                 item.synced_us,
             ),
         )
-        every = [[*same] for _, same in groups]
-        kept = self._most_telling(every, indexes) if self._length == BRIEF else every
+        grouped = [[*group] for _, group in groups]
+        kept = self._most_telling(grouped, indexes) if self._length == BRIEF else grouped
         words: list[str] = []
         synced_us = 0
-        for same in kept:
-            is_joined = self._length == BRIEF and same[0].what == "sync" and words
+        for group in kept:
+            is_joined = self._length == BRIEF and group[0].what == "sync" and words
             start = f"{words.pop()}; " if is_joined else ""
-            if same[0].synced_us > max(synced_us, step.at_us):
-                synced_us = same[0].synced_us
+            if group[0].synced_us > max(synced_us, step.at_us):
+                synced_us = group[0].synced_us
                 start = f"at {_time(synced_us)}: "
-            words.append(start + _words(same, self._length, self._tokens).rstrip())
-        return words + [f"and {len(every) - len(kept)} more effects"] * (kept is not every)
+            words.append(start + _words(group, self._length, self._tokens).rstrip())
+        if kept is not grouped:
+            words.append(f"and {len(grouped) - len(kept)} more effects")
+        return words
 
-    def _most_telling(self, every: list[list[Item]], indexes: set[int]) -> list[list[Item]]:
-        """Limit a step's effects, preferring its last decision and those about ``indexes``."""
-        items = [same[0] for same in every]
+    def _most_telling(self, grouped: list[list[Item]], indexes: set[int]) -> list[list[Item]]:
+        """Keeps ``MAX_EFFECTS`` groups of effects. It prefers the step's last decision, and effects
+        on the log positions in ``indexes``, which are those of the shown steps."""
+        items = [group[0] for group in grouped]
         places = [place for place, item in enumerate(items) if item.what != "sync"]
         if len(places) <= MAX_EFFECTS + 1:
-            return every
+            return grouped
         last = max((item.index for item in items if item.what == "decide"), default=0)
         places.sort(key=lambda place: _rank(items[place], self._index, {0, last, *indexes}))
         best = places[:MAX_EFFECTS]
         # A sync shares the line of the effect before it.
         best += [place for place in range(len(items)) if place - 1 in best and place not in places]
-        return [every[place] for place in sorted(best)]
+        return [grouped[place] for place in sorted(best)]
 
 
 def _decides(item: Item, index: int) -> bool:
@@ -170,10 +186,12 @@ def waiting(steps: list[TimelineStep], width: int) -> Iterator[str]:
     lanes = defaultdict(list)
     for step in steps:
         lanes[step.lane].append(step)
-    for lane, own in sorted(lanes.items())[:MAX_LANES]:
-        state = own[-1].event.what if own[-1].has("down", "paused") else "up"
-        timers = ", ".join(_pending(own)) or "no timer"
-        text = f"is {state}, reached index {max(step.height for step in own)}, waits for {timers}"
+    for lane, history in sorted(lanes.items())[:MAX_LANES]:
+        state = history[-1].event.what if history[-1].has("down", "paused") else "up"
+        timers = ", ".join(_pending(history)) or "no timer"
+        text = (
+            f"is {state}, reached index {max(step.height for step in history)}, waits for {timers}"
+        )
         yield from _wrapped(text, f"{lane} ", width)
     if len(lanes) > MAX_LANES:
         yield f"{len(lanes) - MAX_LANES} more nodes are left out."
@@ -208,15 +226,15 @@ def _cut(text: str, length: int, tokens: set[str]) -> str:
     return shortened(text[: max(end, length)], length) + "…"
 
 
-def _words(same: list[Item], length: int, tokens: set[str]) -> str:
-    """Describe an item, or a message to several peers."""
-    item = same[0]
+def _words(group: list[Item], length: int, tokens: set[str]) -> str:
+    """Describe one event or effect. ``group`` has its copies, such as one for each receiver."""
+    item = group[0]
     text = _KEY.sub(r" \1:", item.text).replace("{ ", "{")
     if item.kind and text.startswith(f"{item.kind}("):  # a Node's class needs naming only once
         text = text.removeprefix(f"{item.kind}(").removesuffix(")") or "()"
     if length < FILTERED:
         text = _HASH.sub(r"\1…", text)
-        text = _OWN_KIND.sub(lambda found: "" if found[1] == item.kind else found[0], text)
+        text = _OWN_KIND.sub(lambda match: "" if match[1] == item.kind else match[0], text)
     text = _cut(text, length // 2 if length == BRIEF and item.what == "write" else length, tokens)
     if item.what in ("send", "receive"):
         labels = {"term": item.term, "index": item.index or None}
@@ -224,8 +242,8 @@ def _words(same: list[Item], length: int, tokens: set[str]) -> str:
             if value is not None and (length == COMPLETE or not re.search(rf"[:=]{value}\b", text)):
                 text += f" {name}={value}"
         direction = "to" if item.what == "send" else "from"
-        return f"{item.what} {item.kind} {direction} {_peers(same)}: {text}"
-    times = f" ({len(same)} times)" if same[1:] else ""
+        return f"{item.what} {item.kind} {direction} {_peers(group)}: {text}"
+    times = f" ({len(group)} times)" if group[1:] else ""
     if item.what in ("stderr", "note", "panic"):
         return f"{item.what}: {text if length == BRIEF else item.text}{times}"
     if item.what == "claim":

@@ -18,8 +18,8 @@ class DelayProposals(Behaviour):
     """Delays its proposals and new-view messages by ``delay``, keeping their order. The default is
     three quarters of the request time-out, which leaves a quarter for the votes.
 
-    None of its messages is wrong, and it is never replaced. The protocol only promises that a
-    client waits no longer than the time-outs allow (rule 18).
+    None of its messages is wrong, so with the default it is never replaced as the primary. That is
+    no bug: the protocol only promises that a client's wait is bounded by the time-outs (rule 18).
     """
 
     NAME = "delay-proposals"
@@ -36,14 +36,15 @@ class DelayProposals(Behaviour):
         default_us = attacker.parameters.request_timeout_us * 3 // 4
         # ``changes[1:]`` are the messages that open a view, such as PBFT's NEW-VIEW.
         self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
-        if attacker.protocol.opaque:  # any message may be a proposal
+        if attacker.protocol.opaque:  # its messages are unreadable, so any may be a proposal
             self._proposals = attacker.protocol.messages
         self._delay_us = attacker.options.delay_us or default_us
         self._kept: deque[tuple[int, Send | Broadcast]] = deque()
         """Delayed sends, each with its due time."""
 
     def is_attack(self, act: Act, message: Message) -> bool:
-        return act == "withheld"  # when it is sent at last, it must not count a second time
+        # A delayed message shows up twice, as withheld and later as added. Count it only once.
+        return act == "withheld"
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Boot):
@@ -51,10 +52,10 @@ class DelayProposals(Behaviour):
         return (event,)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        done = [effect for effect in effects if not self._is_kept(now_us, effect)]
-        if len(done) == len(effects):
-            return [*self._due(now_us), *done]
-        return [*done, *self.woken(now_us)]
+        passed = [effect for effect in effects if not self._is_kept(now_us, effect)]
+        if len(passed) == len(effects):
+            return [*self._due(now_us), *passed]
+        return [*passed, *self.woken(now_us)]
 
     def woken(self, now_us: int) -> list[Effect]:
         effects = list(self._due(now_us))

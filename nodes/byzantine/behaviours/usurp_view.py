@@ -12,7 +12,7 @@ from nodes.byzantine.base import Behaviour, sent
 from nodes.byzantine.sampling import Drawn, Sampling
 
 TURNS: Final = (1, 2, 1000)
-"""Possible distances of the distant view, counted in rotations of all members."""
+"""The choices for the distant view: the attacker's 1st, 2nd or 1000th next turn as the leader."""
 
 
 class UsurpView(Behaviour):
@@ -43,23 +43,24 @@ class UsurpView(Behaviour):
         for message in sent(effects):
             if isinstance(message, ViewChange) and message.sender == attacker.id:
                 self._view_changes[attacker.id] = message
-        own = self._view_changes.get(attacker.id)
-        if own is None or (own.epoch, own.view) <= self._opened:
+        mine = self._view_changes.get(attacker.id)
+        if mine is None or (mine.epoch, mine.view) <= self._opened:
             return effects
         committee = attacker.committee
         same_view = [
             vc
             for id_ in committee.ids
-            if (vc := self._view_changes.get(id_)) and (vc.epoch, vc.view) == (own.epoch, own.view)
+            if (vc := self._view_changes.get(id_))
+            and (vc.epoch, vc.view) == (mine.epoch, mine.view)
         ]
         if len(same_view) < committee.quorum:
             return effects
-        self._opened = (own.epoch, own.view)
-        views = [own.view] if attacker.leader(own.view) != attacker.id else []
-        distant = attacker.next_turn(own.view + 1 + committee.n * (attacker.draws.pick(TURNS) - 1))
+        self._opened = (mine.epoch, mine.view)
+        views = [mine.view] if attacker.leader(mine.view) != attacker.id else []
+        distant = attacker.next_turn(mine.view + 1 + committee.n * (attacker.draws.pick(TURNS) - 1))
         if distant is not None:
             views.append(distant)
         to = attacker.options.receivers or attacker.peers
         changes = tuple(same_view[: committee.quorum])
-        opened = (attacker.opened(view, changes) for view in views)
-        return [*effects, *(Broadcast(to, new_view) for new_view in opened)]
+        new_views = (attacker.opened(view, changes) for view in views)  # builds and signs each
+        return [*effects, *(Broadcast(to, new_view) for new_view in new_views)]

@@ -1,8 +1,9 @@
-"""Makes malformed copies of state pieces and proofs, which a verifier must reject without raising.
+"""Makes malformed copies of messages, which a verifier must reject without raising an exception.
 
-The attacks ``bogus-state`` and ``false-proofs`` send them. A receiver stops asking a source that
-has signed a forgery, so a signed copy could test only one check. These copies keep the original's
-signature, which no longer matches, so the receiver can't blame their sender and tries them all.
+The messages are pieces of a state, block headers, and Merkle proofs of a balance. The attacks
+``bogus-state`` and ``false-proofs`` send the copies. They are not signed again: a receiver stops
+asking a source that has signed a forgery, so only the first copy would be examined. With the
+original's signature, which no longer matches, the receiver can't blame the sender and tries all.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from nodes.state_tree import MAX_DEPTH, hash_of
 from nodes.wal import decoded
 
 SHAPE: Final = "shape"
-"""The value of ``changes`` that selects these copies."""
+"""The value of the fault's option ``changes`` that selects these copies."""
 _VALUES: Final = msgspec.msgpack.Decoder()
 _HUGE: Final = 1 << 40
 
@@ -37,6 +38,8 @@ def malformed(message: Message) -> Iterator[Message]:
     elif (
         isinstance(message, BalanceProof) and message.value and 0 < len(message.levels) < MAX_DEPTH
     ):
+        # Each level of the Merkle path has a bitmap of a node's children, and the other children's
+        # hashes. Make the path too long, and then damage each part of its lowest level.
         *upper, (bitmap, others) = levels = message.levels
         yield replace(message, levels=levels * (MAX_DEPTH + 1))
         for wrong in misshapen(bitmap):
@@ -63,14 +66,16 @@ def misshapen(value: Any) -> Iterator[Any]:
 
 
 def _denials(proof: BalanceProof) -> Iterator[BalanceProof]:
-    """Yield proofs that an existing balance is absent. They present its leaf as that of another
-    key or as a sibling, so that most still hash to the true root."""
+    """Yield forged proofs that an existing balance is absent. Each passes the balance's leaf off as
+    something else, so that most of them still hash to the true root."""
     key = key_bytes(("balance", proof.account, proof.asset))
     path, value_hash = sha256(key).hexdigest(), sha256(proof.value).digest()
     denial = replace(proof, value=b"")
+    # The leaf as another key's: with its own path, a wrong path, and a byte moved between fields.
     yield replace(denial, neighbour=(path, value_hash))
     yield replace(denial, neighbour=(path[::-1], value_hash))
     yield replace(denial, neighbour=(path + value_hash[:1].hex(), value_hash[1:]))
+    # The leaf as a sibling. Its place among the hashes is the number of children before it.
     *upper, (bitmap, others) = proof.levels
     place = (bitmap % (1 << int(path[len(upper)], 16))).bit_count()
     children = (*others[:place], hash_of((key, proof.value)), *others[place:])

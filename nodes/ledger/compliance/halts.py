@@ -31,6 +31,7 @@ __all__ = ["SeriesHalt", "SeriesResume"]
 class SeriesHalt(Body, frozen=True, kw_only=True, tag="SERIES_HALT"):
     """Stops the transfers, trades, issues, allotments and buy-backs of one series."""
 
+    # These constants describe the type to planners and reports; ``Body`` explains each of them.
     DEAL = None
     LINE = "halt {series}"
     SINCE = RuleSet.halts.since

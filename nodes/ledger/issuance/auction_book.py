@@ -115,6 +115,8 @@ class Quotes:
         self._auction: Final = auction
         self._day: Final = auction.settlement_date
         self._ex_coupons: Final = basis.ex_coupons
+        """The number of upcoming coupons that still go to earlier holders, and not to the
+        winners."""
 
     def price_e4(self, quote_e4: int) -> Fraction | int:
         """Convert a quoted price or rate to a clean price per 100 of face, in 10^-4."""
@@ -122,7 +124,8 @@ class Quotes:
             return quote_e4
         if sets_coupon(self._series, self._auction):
             return PER_100_E4
-        # Only auctions opened under rules version 3 or later store their first coupon.
+        # Price by the version of the ledger's rules under which the auction opened. That version
+        # isn't stored, but only auctions of version 3 or later have a `first_coupon`.
         version = RULES_V3 if self._auction.first_coupon else RULES_V2
         return bonds.price_at_yield_e4(self._series, self._day, quote_e4, self._ex_coupons, version)
 

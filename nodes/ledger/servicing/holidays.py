@@ -2,7 +2,7 @@
 
 The payment days and record dates of coupons move with the new calendar. Trades and auctions that
 are already agreed keep their dates, amounts and claims to coupons (``entitlement.is_cum_coupon``).
-If one is due on a new holiday, it settles on the next business day.
+One that is due on a new holiday settles on the next business day.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ __all__ = ["HolidaysAdd"]
 class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
     """Adds future bank holidays to the calendar, so that days of those years can be opened."""
 
+    # These constants describe the type to planners and reports; ``Body`` explains each of them.
     DEAL = None
     LINE = "add {dates:holiday} to the calendar"
     SINCE = RuleSet.added_holidays.since
@@ -60,8 +61,8 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
 
 
 def _reschedule(ctx: TxContext, id_: str, before: ClosedDays, today: date) -> None:
-    """Update a series' next record date after holidays were added. E_LATE if it would move to or
-    from a past day, whose holdings the ledger no longer has."""
+    """Update a series' next record date after holidays were added. Refuses with E_LATE if a record
+    date would move to or from a past day, because the ledger doesn't keep past holdings."""
     series, upcoming = ctx.existing((SERIES, id_)), ctx.existing((UPCOMING, id_))
     coupons = schedule(series, ctx.closed)
     for old, new in zip(schedule(series, before), coupons, strict=True):

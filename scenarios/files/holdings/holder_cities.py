@@ -1,7 +1,8 @@
 """Assigns the holders in a file of opening balances to the cities in its column ``city``.
 
-A party's city determines its latencies to the validators. If the option ``where`` filters by that
-column, the column is read only with the further option ``meanings = { City = "city" }``.
+Each row of such a CSV file or spreadsheet names a *holder*, a party that owns the balance. Its city
+determines its network latencies to the validators. The ``options`` are the scenario's instructions
+for reading the file, and ``options.directory`` has the scenario's parties and cities.
 """
 
 from __future__ import annotations
@@ -18,24 +19,27 @@ from scenarios.support.short_lists import listed
 from scenarios.syntax.shorthands import city_key
 
 MAX_CITIES: Final = 50
-"""The maximum number of cities that the summary of a register lists."""
+"""The maximum number of cities that the file's summary lists."""
 
 
 def city_column(options: Reading) -> Column:
-    """The description of the column of cities.
+    """Declares the column of cities, and whether a header "City" is recognised by itself.
 
-    Earlier releases left a column "City" unread under schema 1, or if ``where`` filtered by it. In
-    those cases only an option maps it, so that such scenarios keep their results.
+    It isn't in a scenario of format version 1 (not ``is_strict``), nor if the option ``where``
+    filters rows by it. Earlier releases ignored the column in those cases, and such scenarios must
+    keep their results. They can opt in with ``meanings = { City = "city" }``.
     """
     was_unread = not options.is_strict or "city" in map(words, options.where)
     return Column("city", () if was_unread else ("city",), required=False)
 
 
 def place_holders(holders: list[str], table: Table, options: Reading) -> None:
-    """Give each record's holder the record's city. Raises ``FileError``."""
+    """Give each holder the city of its row. ``holders`` has one id for each row of ``table``.
+    Raises ``FileError`` for a city without latencies, or a holder with two cities."""
     directory = options.directory
-    matrix = directory.shipped_cities
-    spelled = directory.city_spellings | {city_key(city): city for city in matrix}
+    known_cities = directory.shipped_cities
+    # `city_key` equates different spellings of a city; this maps each key to the spelling in use.
+    spelled = directory.city_spellings | {city_key(city): city for city in known_cities}
     stated: dict[str, str] = {}
     defaults: dict[str, str] = {}
     first_lines: dict[str, int] = {}
@@ -48,11 +52,11 @@ def place_holders(holders: list[str], table: Table, options: Reading) -> None:
             continue
         name = names.renamed(cell, options)
         city = spelled.setdefault(city_key(name), name)
-        if matrix and city not in matrix:
+        if known_cities and city not in known_cities:
             cause = f"network.latency lacks the city {quoted(city)}"
             raise _refusal(f"{cause}; correct the name, set your own latencies", cell, table)
         declared = directory.parties[holder].get("city")
-        if cell.line:
+        if cell.line:  # the file states the city; line 0 marks a default from the options
             first = stated.setdefault(holder, str(declared or city))
             if city_key(first) != city_key(city):
                 cause = f'"{holder}" is in {quoted(city)}, but already in {quoted(first)}'
@@ -65,7 +69,7 @@ def place_holders(holders: list[str], table: Table, options: Reading) -> None:
 
 
 def _city_cell(record: Record, options: Reading) -> CellEntry | None:
-    """A row's city. A placeholder counts as an empty cell, and so takes the default, if any."""
+    """A row's city. A placeholder such as "n/a" counts as empty, and gets the default, if any."""
     cell = record.cells.get("city")
     if cell is None or cell.text in options.names or not is_placeholder(cell.text):
         return cell
@@ -74,7 +78,7 @@ def _city_cell(record: Record, options: Reading) -> CellEntry | None:
 
 
 def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
-    """Count the holders in each city, and give the first line of each holder that has none."""
+    """Add to the file's summary how many holders each city has, and which holders have none."""
     counts = Counter[str]()
     spelled: dict[str, str] = {}
     unplaced = []

@@ -1,5 +1,8 @@
-"""Warns of bids, trades and payments that the ledger will refuse, because a bidder is no bank (role
-``dealer``) or an exchange (role ``vasp``) has no licence."""
+"""Warns, when a scenario is loaded, of planned transactions that the ledger is sure to refuse.
+
+There are two cases: a bid by a party that is not a bank (role ``dealer``), and a trade or payment
+through an exchange (role ``vasp``) that never gets a licence.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.script import Script
 
 BUSINESS: Final = ("DVP_PROPOSE", "PAYMENT_QUEUE", *sorted(tx.TRANSFERS))
+"""The types of the trades and payments that are examined."""
 
 
 def permission_warnings(scenario: Scenario) -> Iterator[str]:
@@ -45,12 +49,13 @@ def _bidders_without_role(context: Context) -> Iterator[str]:
 
 
 def _exchanges_without_licence(context: Context) -> Iterator[str]:
-    licences = _lasting_licences(context)
+    licences = _never_licensed(context)
     if not licences:
         return
     firms = {account.id: account.custodian or account.owner for account in context.genesis.accounts}
     for index, account, only_receives in _used_accounts(context):
         firm = firms.get(account, "")
+        # In some licence states an exchange may still receive assets, but not send or trade them.
         may_receive = licences.get(firm) in context.genesis.policies.custody_states
         if firm in licences and not (only_receives and may_receive):
             del licences[firm]  # One warning for each firm is enough.
@@ -64,8 +69,8 @@ def _exchanges_without_licence(context: Context) -> Iterator[str]:
             )
 
 
-def _lasting_licences(context: Context) -> dict[str, str]:
-    """The licence states of the exchanges that are not licensed, and that no step licenses."""
+def _never_licensed(context: Context) -> dict[str, str]:
+    """Exchange -> licence state, for the exchanges that stay unlicensed throughout the run."""
     exchanges = [party for party in context.genesis.parties if party.role == "vasp"]
     licences: dict[str, str] = {
         firm.id: firm.licence for firm in exchanges if firm.licence != "LICENSED"
@@ -81,7 +86,8 @@ def _lasting_licences(context: Context) -> dict[str, str]:
 
 
 def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
-    """Yield (workload, account, whether it only receives) for the planned trades and payments."""
+    """Yield (workload's index, account, whether it only receives) for each account that a planned
+    trade or payment uses."""
     bodies = list(outline(context, BUSINESS))
     for index, workload in enumerate(context.workloads):
         if isinstance(workload, Dvp):
@@ -100,8 +106,8 @@ def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
 
 
 def _first_rows(log: Log) -> tuple[LogRow, ...]:
-    """A sample of a log of deals: the first row for each name as payer and as payee, in trades and
-    in payments. It spares planning a long log once more."""
+    """Return a sample of a long log of deals, which is cheap to plan but names all its parties. It
+    has each party's first row as payer and as payee, both in trades and in payments."""
     rows: dict[tuple[str, str, bool], LogRow] = {}
     for row in log.rows:
         rows.setdefault(("from", row.from_, row.is_trade), row)

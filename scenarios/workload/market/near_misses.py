@@ -1,9 +1,9 @@
 """Near misses: variants of a valid transaction with one thing wrong, for any kind of transaction.
 
 The ``market`` workload uses them to fuzz the ledger. A ``Draft`` is a planned transaction with its
-signers. A *variation* alters a draft, or returns None if it doesn't apply. An *obstacle* leaves the
-draft alone, but restricts one of its traders. The restrictions come from the central bank (``sbp``)
-or the licensor of exchanges (``pvara``).
+signers, and the ``Plan`` supplies the participants and the random choices. A *variation* alters a
+draft, or returns None if it doesn't apply. An *obstacle* leaves the draft alone, but restricts one
+of its traders, by an order of the central bank (``sbp``) or the licensor of exchanges (``pvara``).
 
 The ledger may accept a variant, such as a payment of one cent more. No variant has a bad signature
 (E_SIG), because the ledger doesn't answer those, and the client would wait for ever.
@@ -45,8 +45,9 @@ def _sent_by(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
     return replace(draft, sender=sender, cosigners=cosigners)
 
 
-def _outsiders(plan: Plan) -> list[str]:
-    """The parties that aren't validators. A validator's party must stay free for key renewals."""
+def _non_validators(plan: Plan) -> list[str]:
+    """The parties that aren't validators. Validators' parties are kept out of the workload, so that
+    their key renewals aren't disturbed."""
     parties = plan.participants.parties.values()
     return [p.id for p in parties if p.role != "validator" and p.id not in plan.genesis.committee]
 
@@ -59,7 +60,7 @@ def same_role(plan: Plan, draft: Draft) -> Draft | None:
 
 def other_role(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: any other non-validator party sends it."""
-    return _sent_by(plan, draft, _outsiders(plan))
+    return _sent_by(plan, draft, _non_validators(plan))
 
 
 def affected_party(plan: Plan, draft: Draft) -> Draft | None:
@@ -80,11 +81,11 @@ def wrong_cosigner(plan: Plan, draft: Draft) -> Draft | None:
     participants = plan.participants
     peers = participants.of_role(participants.parties[draft.cosigners[0]].role)
     signers = (draft.sender, *draft.cosigners)
-    others = [id_ for id_ in plan.pick([], peers, _outsiders(plan)) if id_ not in signers]
+    others = [id_ for id_ in plan.pick([], peers, _non_validators(plan)) if id_ not in signers]
     return replace(draft, cosigners=tuple(plan.stream.sample(others, 1)))
 
 
-def _changed(
+def _vary_field(
     plan: Plan, draft: Draft, names: tuple[str, ...], type_: Any, change: Callable[[Any], Any]
 ) -> Draft | None:
     """Apply ``change`` to a random transaction field among ``names``; None if it has none."""
@@ -113,7 +114,7 @@ def wrong_amount(plan: Plan, draft: Draft) -> Draft | None:
         amount = plan.pick(value.amount + 1, max(1, value.amount - 1), value.amount * 10**6)
         return tx.Money(value.asset, min(amount, MAX_AMOUNT))
 
-    return _changed(plan, draft, ("amount", "target"), tx.Money | int, change)
+    return _vary_field(plan, draft, ("amount", "target"), tx.Money | int, change)
 
 
 def zero_amount(plan: Plan, draft: Draft) -> Draft | None:
@@ -126,7 +127,7 @@ def zero_amount(plan: Plan, draft: Draft) -> Draft | None:
             return plan.pick(0, -value)
         return tx.Money(value.asset, plan.pick(0, -value.amount))
 
-    return _changed(plan, draft, ("amount", "target"), tx.Money | int, change)
+    return _vary_field(plan, draft, ("amount", "target"), tx.Money | int, change)
 
 
 def extreme_quote(plan: Plan, draft: Draft) -> Draft | None:
@@ -134,7 +135,7 @@ def extreme_quote(plan: Plan, draft: Draft) -> Draft | None:
     extreme = plan.pick(0, 1, MAX_COUPON_E4, MAX_COUPON_E4 + 1, MAX_RATE_E4)
     if not isinstance(draft.body, tx.Bid | tx.AuctionClose):
         return None
-    return _changed(plan, draft, ("price_e4", "rate_e4", "cutoff_e4"), int, lambda _: extreme)
+    return _vary_field(plan, draft, ("price_e4", "rate_e4", "cutoff_e4"), int, lambda _: extreme)
 
 
 def wrong_asset(plan: Plan, draft: Draft) -> Draft | None:
@@ -144,7 +145,7 @@ def wrong_asset(plan: Plan, draft: Draft) -> Draft | None:
     def change(value: tx.Money) -> tx.Money:
         return replace(value, asset=plan.stream.pick([a for a in assets if a != value.asset]))
 
-    return _changed(plan, draft, ("amount", "value"), tx.Money, change)
+    return _vary_field(plan, draft, ("amount", "value"), tx.Money, change)
 
 
 def stated_unit(plan: Plan, draft: Draft) -> Draft | None:
@@ -160,24 +161,24 @@ def wrong_account(plan: Plan, draft: Draft) -> Draft | None:
     traders = [trader for trader in plan.participants.traders if trader.id != draft.sender]
     accounts = [account for trader in traders for account in (trader.cash, trader.securities)]
     account = UNKNOWN if not accounts or plan.one_in(4) else plan.stream.pick(accounts)
-    return _changed(plan, draft, _ACCOUNTS, str, lambda _: account)
+    return _vary_field(plan, draft, _ACCOUNTS, str, lambda _: account)
 
 
 def wrong_reference(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: it names an unknown series, auction, party or trade."""
     names = ("id",) if isinstance(draft.body, _REFER_BY_ID) else _REFERENCES
-    return _changed(plan, draft, names, str, lambda _: UNKNOWN)
+    return _vary_field(plan, draft, names, str, lambda _: UNKNOWN)
 
 
 def wrong_order(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: blank its reference to an authority's order."""
-    return _changed(plan, draft, ("order",), str, lambda _: "")
+    return _vary_field(plan, draft, ("order",), str, lambda _: "")
 
 
 def wrong_date(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: one of its dates is a day early or eight days late."""
     names = ("date", "expires", "issue_date", "maturity_date")
-    return _changed(plan, draft, names, date, lambda day: day + timedelta(plan.pick(-1, 8)))
+    return _vary_field(plan, draft, names, date, lambda day: day + timedelta(plan.pick(-1, 8)))
 
 
 def expired(plan: Plan, draft: Draft) -> Draft | None:
@@ -235,8 +236,8 @@ def barred(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
 
 
 def suspended(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
-    """The transactions that suspend and restore the licence of a trader's exchange. None if that is
-    a validator, because a fault may revoke its licence."""
+    """The transactions that suspend and restore the licence of a trader's exchange. None if the
+    exchange is a validator, because a fault of the scenario may revoke that licence meanwhile."""
     pvara, exchange = plan.participants.pvara, trader.exchange
     if not pvara or not exchange or exchange in plan.genesis.committee:
         return None

@@ -1,8 +1,9 @@
-"""Draws occasional extra faults: clock errors, malicious clients, divergence and outsiders.
+"""Adds occasional unusual faults to the scenarios of a random search for bugs.
 
-A validator *diverges* if it computes a wrong state. An *outsider* is no validator, but sends votes
-in a validator's name or with a key that has been retired. A clock that is off by more than the
-drift bound (``CLOCK_DRIFT_US``) makes its validator count as Byzantine.
+These are clock errors, malicious clients, and two more. A validator *diverges* if it computes a
+wrong state. An *outsider* is no validator, but sends votes in a validator's name or with a retired
+key. A ``Draw`` holds a seed's random stream and its *budget*: how many more validators may be
+faulty. A clock that is off by more than ``CLOCK_DRIFT_US`` uses up one of those.
 
 These faults are drawn last, from a random stream of their own. So they don't change the other
 faults of a seed, and most seeds have none of them.
@@ -42,8 +43,8 @@ INTRUDER: Final = "mallory"
 ACTS: Final = (4, 16, 64)
 """Possible numbers of actions in one attack."""
 CALM: Final = 14
-"""Half of the attacks start this many time-outs after the last honest request, when only the attack
-can explain a view change."""
+"""Half of the attacks start this many time-outs after the last honest request. The network is calm
+by then, so that any view change must be due to the attack."""
 AFTERMATH: Final = 3
 """The number of time-outs for which a run continues after an attack."""
 LOCKED_OUT: Final = PPM // 2
@@ -54,8 +55,7 @@ UNOWNED_KEY: Final = "00" * 31 + "01"
 MAX_CLOCKS: Final = 3
 """The maximum number of clock faults in one run."""
 TOLERATED_US: Final = CLOCK_DRIFT_US // 2
-"""A tolerated error of a clock; even two clocks that are wrong in opposite ways stay within the
-bound."""
+"""The largest harmless error of a clock: two opposite ones still differ by at most the bound."""
 FAR_US: Final = (600_000, 3_000_000, 60_000_000)
 """Errors of a clock that exceed the bound."""
 RATES: Final = (PPM // 20, PPM // 3, 3 * PPM, 20 * PPM)
@@ -91,12 +91,12 @@ DIVERGE: Final = "diverge"
 OUTSIDER: Final = "outsider"
 CHANGE_VIEW: Final = "change-view"
 RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER, CHANGE_VIEW)
-"""All kinds that are drawn here, and the one that ``view_changes`` draws in the same way."""
+"""All rare kinds of fault. The module ``view_changes`` draws ``CHANGE_VIEW``; this one the rest."""
 RETIRING: Final = ("remove-validator", "revoke-licence", "rotate-key", "proactive-recovery")
 """The faults after which a key may no longer vote."""
 LINGERING: Final = 32
-"""The maximum number of time-outs for which a retired key goes on voting. Each attempt interrupts
-the skipping of idle time, and later ones are too far apart to meet an open proposal."""
+"""The maximum number of time-outs for which a retired key goes on voting. Longer would slow the
+simulation, as each vote interrupts the skipping of idle time, and would hardly meet a proposal."""
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:

@@ -1,7 +1,8 @@
-"""Varies the settings of a market's genesis that only the latest version of the ledger's rules has.
+"""Varies a market scenario for fuzzing the ledger, with settings that need its latest rules.
 
-These are the days of the weekend, separate accounts for income, and the absence of a *programme
-cap* (the limit on the dollar value of all issues together). Runs of the ledger alone use them.
+The ledger's rules have numbered versions. The settings are the days of the weekend, separate
+accounts for income, and the absence of a *programme cap* (the limit on the dollar value of all
+issues together). The random search uses them when it tests the ledger without consensus.
 """
 
 from __future__ import annotations
@@ -30,9 +31,8 @@ WEEKENDS: Final[tuple[tuple[Weekday, ...], ...]] = (
 
 
 def with_latest_rules(scenario: Scenario) -> Scenario:
-    """In three seeds of four, give a scenario the latest rules, a random weekend, and accounts
-    whose income is paid to another account of their owner. What the scenario states itself is
-    kept."""
+    """For three seeds in four, give a scenario the latest rules and a random weekend, and pay some
+    accounts' income into another account of their owner. Values that the scenario sets are kept."""
     stream, genesis = Stream(scenario.seed, "explore/rules"), scenario.genesis
     if genesis.rules_version or not stream.below(4):
         return scenario
@@ -59,11 +59,11 @@ def with_latest_rules(scenario: Scenario) -> Scenario:
 
 
 def without_cap(scenario: Scenario) -> Scenario:
-    """Remove the programme cap of a scenario with the latest rules, and so its need for exchange
+    """Remove the programme cap, so that the scenario, which has the latest rules, needs no exchange
     rates.
 
-    Only a genesis that includes no other, in version 3 or later of the scenario format
-    (``schema``), can lack a cap. An older scenario therefore gets the latest format.
+    A genesis can lack a cap only if it includes no other genesis, so the included parts are copied
+    into it. The scenario's file format (``schema``) must be 3 or later; an older one is upgraded.
     """
     spec = merged(scenario)
     parties = tuple(replace(party, country=party.country or "PK") for party in spec.parties)

@@ -1,11 +1,13 @@
-"""The expected number of leader failures per year that leave a quorum and another leader.
+"""Estimates how often per year the leader fails while a quorum survives, for ``chainsim seats``.
+
+Such a failure stops the network only until another validator takes over. A ``Unit`` is something
+that fails as a whole: one validator, or all those of a city or an owner. It can thus take down the
+leader and its next successors together, and each of them costs one time-out. So failures are
+grouped by how many leaders in a row are down. ``chainsim/runs/failover.py`` then simulates the most
+frequent failure of each group, to measure the gap in service.
 
 Leaders are assumed to follow each other in the order of the validator set, or of
-``consensus.leaders``. A shared failure can take down several in a row, and each of them costs a
-time-out, so failures are grouped by that number. Failures are taken one at a time.
-
-Only the most frequent failure of each group is simulated (``chainsim/runs/failover.py``). A gap
-that is still open at the limit of messages is shown as ``over …``, and can be far longer.
+``consensus.leaders``. Units are assumed to fail one at a time.
 """
 
 from __future__ import annotations
@@ -33,13 +35,14 @@ def leader_failures(
 ) -> list[LeaderFailure]:
     """Groups leader failures by how many successive leaders they take down, fewest first.
 
-    ``ids`` are the validators that may lead, and ``halt`` failed validators lose the quorum. If
-    leaders are ``rotating`` with every block, each failure reaches a leader. If they are
-    ``elected``, only a running validator can be the successor.
+    ``ids`` are the validators that may lead. ``halt`` is the number of failed validators at which
+    the quorum is lost; such failures are left out. If leaders are ``rotating`` with every block, a
+    failed validator's turn always comes. If they are ``elected``, a failed one is never the
+    successor.
     """
     shares = _leading_shares(ids, units)
     position = {id_: index for index, id_ in enumerate(ids)}
-    classes: dict[int, list[tuple[float, Unit, str]]] = {}
+    by_length: dict[int, list[tuple[float, Unit, str]]] = {}
     for unit in units:
         failed = {position[id_] for id_ in unit.validators if id_ in position}
         if len(unit.validators) >= halt or not 0 < len(failed) < len(ids):
@@ -51,12 +54,14 @@ def leader_failures(
         }
         if elected:
             runs = dict.fromkeys(runs, 1)
+        # The chance that each validator is the leader when the unit fails. Under rotation, the
+        # failure counts once, with its longest run.
         chances = {max(runs, key=runs.__getitem__): 1.0} if rotating else shares
         for leader, length in runs.items():
             if rate := unit.failures_per_year * chances.get(leader, 0):
-                classes.setdefault(length, []).append((rate, unit, leader))
+                by_length.setdefault(length, []).append((rate, unit, leader))
     failures = []
-    for length, events in sorted(classes.items()):
+    for length, events in sorted(by_length.items()):
         _, unit, leader = max(events, key=lambda event: event[0])
         total = sum(rate for rate, _, _ in events)
         failures.append(LeaderFailure(in_a_row=length, per_year=total, unit=unit, leader=leader))

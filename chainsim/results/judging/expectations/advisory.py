@@ -1,9 +1,13 @@
-"""Judges *advisory* expectations, which can no longer fail a run.
+"""Judges *advisory* expectations, which are reported but can't fail a run.
 
-If a user changes a scenario by hand, for example by adding a fault, its expectations move to
-``expect.advisory``. Those about *business*, such as balances and receipts, should hold whatever
-happens to the network, so missing one turns the verdict into a warning. The others describe the
-unchanged network. They are *set aside*: a single line names those that were missed.
+A scenario states what it expects of a run. If a user changes the scenario by hand, for example by
+adding a fault, those expectations may be wrong, so they move to ``expect.advisory``. Then:
+
+- Expectations about *business*, such as balances and receipts, should hold whatever happens to the
+  network. Missing one turns the verdict into a warning.
+- The others, such as a limit on view changes, were written for the unchanged network. They are *set
+  aside*: they share a single ``ExpectationLine`` (a row of the report), which names the missed
+  ones.
 """
 
 from __future__ import annotations
@@ -20,6 +24,7 @@ from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import LISTS
 
 _OF_BUSINESS: Final = (*LISTS, "obligations", "refusals")
+"""The keys of the scenario's ``expect`` table that are about business."""
 _NETWORK_FIGURES: Final = (
     *("view", "view_changes", "view_changes_attempted", "height", "proven_height"),
     *("messages_sent", "messages_delivered", "messages_dropped"),
@@ -28,16 +33,16 @@ _NETWORK_LIMITS: Final = {f"metric {name}" for name in _NETWORK_FIGURES}
 
 
 def is_of_business(row: ExpectationLine) -> bool:
-    """Whether a line is about business. Limits on metrics are, except those on views, heights and
-    messages."""
+    """Whether an expectation is about business. A limit on a metric counts as business, unless the
+    metric is one of ``_NETWORK_FIGURES``."""
     return row.subject in _OF_BUSINESS and row.name not in _NETWORK_LIMITS
 
 
 def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[ExpectationLine]]:
     """Removes the invalid expectations from a scenario, and returns an unmet line for each.
 
-    The loader tolerates them, because the change by hand may have removed an account that they
-    name.
+    Invalid advisory expectations don't stop a scenario from loading, because the user's change may
+    have removed an account that they name.
     """
     errors = list(expect_problems(scenario, facts.genesis))
     expect, unmet = scenario.expect, []
@@ -58,8 +63,8 @@ def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[Ex
 def set_aside(
     keys: Sequence[str], rows: Sequence[ExpectationLine], facts: Facts
 ) -> list[ExpectationLine]:
-    """The single line, if any, that sums up the advisory ``keys`` and ``rows`` not about
-    business."""
+    """Returns one line that sums up all advisory expectations about the network, or [] if there are
+    none. ``keys`` are the keys set in ``expect.advisory``, and ``rows`` their judged results."""
     others = [row for row in rows if not is_of_business(row)]
     names = [key for key in keys if key not in _OF_BUSINESS]
     names += (row.title for row in others if row.subject == "metric")

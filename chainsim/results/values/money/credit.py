@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 
 MAX_ROWS: Final = 200
-"""The number of banks' days that a summary lists for each currency."""
+"""The maximum number of ``CreditDay`` rows that a summary lists for each currency."""
 
 
 class CreditDay(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -1,10 +1,15 @@
 """The findings of a stress test, from which the terminal, the HTML page and JSON are rendered.
 
-The test takes each *target*, such as a city or a bank, down at many *starts*: common ones at
-regular times, and those that a *search* adds within its budget. An outage is *confirmed* if it ran
-in full, and not just as an estimate. A *hold-up* is the most value that waits at one moment because
-of an outage, and a *halt* a stop of the whole ledger. A *setting* is one choice of the other varied
-values, and a *sample* one day and seed.
+A stress test simulates a market many times, each time with one outage, and compares the harm:
+
+- The *target* is what goes down, such as a city or a bank, and the *start* is when. Every target
+  gets the *common* starts, at regular times. A *search* adds promising starts, within a budget of
+  runs.
+- The harm is first estimated. An outage is *confirmed* once it has been simulated in full.
+- A *hold-up* is the most value that waits at one moment because of the outage. A *halt* is a stop
+  of the whole ledger.
+- A *setting* is one choice of the values that the user compares, such as the number of validators.
+  A *sample* is one business day and seed.
 
 Amounts are in minor units of their section's asset, and lengths of time in microseconds.
 """
@@ -31,33 +36,37 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     is_city: bool
     start: datetime | None
     when: str
-    """The label of the start: with the date in a test of several days, and with any sample."""
+    """The start in words. It includes the date and the sample if the test has several."""
     point: Point
+    """The overrides of the scenario that produce this run."""
     seed: int
     is_confirmed: bool
     value: int | None
     """The figure that ranks the test."""
     at_least: bool
+    """Whether ``value`` is only a lower bound."""
     hold_up: HoldUp | None
     value_failed: int | None
     value_late: int | None
     halt_us: int
     is_pair: bool = False
+    """Whether the target is two institutions together."""
     is_beyond_budget: bool = False
     """Whether the search left out starts of this target, whose worst harm may thus be larger."""
     is_brief: bool = False
     """Whether value is held up, but all of it for less than a minute."""
     is_entry_node: bool = False
     cut_off_by: str = ""
-    """The story's clause on the halt, if the ledger worked but no party could reach it."""
+    """If the ledger worked but no party could reach it: the report's phrase that explains why."""
     has_moves: bool = False
-    """Whether a server or a party resumed at a standby site; False unless confirmed."""
+    """Whether a server or a party *moved*: it resumed at a standby site. False unless confirmed."""
     move_ends_halt: bool = False
     """Whether such a move ended the longest halt."""
     doubled_us: int = 0
-    """The part of that halt in which a quorum was back, but waited for a doubled time-out."""
+    """The part of the longest halt in which a quorum was back, but still waited for a view-change
+    time-out that had doubled during the outage."""
     is_software: bool = False
-    """Whether the target is all validators together."""
+    """Whether the target is all validators together, as when their common software fails."""
 
 
 class Quorum(msgspec.Struct, frozen=True, omit_defaults=True):
