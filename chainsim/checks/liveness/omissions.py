@@ -64,6 +64,8 @@ class Omission:
     """The last omitted message that the validator needed in order to lead its view."""
     lost_view_us: int | None = None
     """The time of ``as_leader``, once a later view has decided a block instead."""
+    harm_done: str = ""
+    """The harm that the run has shown so far, as a clause. It stands even if a fault follows."""
 
 
 class Harm:
@@ -130,22 +132,37 @@ class Harm:
             return -1
         return record.block.certificate.view - view
 
+    def on_handled(self, omission: Omission) -> None:
+        """Note the harm done so far, before a later fault can make its cause doubtful."""
+        if not omission.harm_done:
+            omission.harm_done = self._harm_done(omission, before_count="at least ")
+
     def describe(self, omission: Omission, now_us: int) -> str:
         """The harm that the run shows by ``now_us``, as a clause; empty if it shows none."""
+        # The noted harm has the count of the moment when it first showed, so prefer a new count.
+        if harm := self._harm_done(omission) or omission.harm_done:
+            return harm
+        # This harm is never noted, because the validator may still enter the view.
+        since_us = self._undisturbed_since(omission.finding.node)
+        if since_us is not None and self._stays_outside_view(omission, since_us, now_us):
+            return "the others decide blocks in a view that it hasn't entered"
+        return ""
+
+    def _harm_done(self, omission: Omission, before_count: str = "") -> str:
+        """The harm done since the last fault that affected the validator, as a clause, or ""."""
         since_us = self._undisturbed_since(omission.finding.node)
         if since_us is None:
             return ""
         last = self._last_completed(omission.first)
         missed = sum(step <= last and at_us >= since_us for step, at_us in omission.steps.items())
         if missed >= REPEATED:
-            return f"the others completed {missed:,} {self._steps_of(omission.first)} without it"
+            steps = self._steps_of(omission.first)
+            return f"the others completed {before_count}{missed:,} {steps} without it"
         if omission.lost_view_us is not None and omission.lost_view_us >= since_us:
             return "the others replaced it as their leader"
-        if self._stays_outside_view(omission, since_us, now_us):
-            return "the others decide blocks in a view that it hasn't entered"
         unanswered = sum(at_us >= since_us for at_us in omission.unanswered.values())
         if unanswered >= REPEATED:
-            return f"it left {unanswered:,} requests of lagging validators unanswered"
+            return f"it left {before_count}{unanswered:,} requests of lagging validators unanswered"
         return ""
 
     def _steps_of(self, message: Message) -> str:

@@ -129,6 +129,9 @@ class Overrides(Rules):
             self._omissions = {
                 key: omission for key, omission in self._omissions.items() if key[0] != node
             }
+        for omission in self._omissions.values():
+            if omission.finding.node == node:
+                self._harm.on_handled(omission)
 
     def _note_made(
         self, record: VariantHandled, core: Core, step: Event | Effect, message: Message

@@ -440,7 +440,9 @@ class Liveness(ClusterCheck):
     def result(self) -> CheckResult:
         result = super().result()
         advice = self._advice()
-        detail = "; ".join((result.detail + self._remark, *advice[:1]))
+        detail = result.detail + self._remark
+        if advice and result.ok:  # a violation's text stands alone
+            detail += f"; {advice[0]}"
         result = replace(result, detail=detail, advice=advice)
         is_late = self.cluster.last_fault_us < self._late_since_us
         if self.context.advisory.within is not None and (is_late or not result.ok):
