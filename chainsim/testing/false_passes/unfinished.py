@@ -94,7 +94,7 @@ def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault])
 
 def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:
     """Whether a fault has yet to begin or end. A fault that repeats for ever counts only until its
-    first period begins; otherwise it would always count."""
+    first period ends; otherwise it would always count."""
     world, schedule = simulation.world, simulation.world.faults
     if world.closed or schedule.standbys.is_waiting(world.now_us, None):
         return schedule.is_pending()
@@ -102,7 +102,8 @@ def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:
     # endless fault that has begun (``deeds`` has a key for each begun fault), and its next end.
     begun = {index for index in schedule.deeds() if _is_endless(faults[index])}
     ends = [span for span in schedule.active if span.planned.index in begun and span.ends_us]
-    # The end of a period does count if it frees a lagging validator, because that validator's
+    ends = [span for span in ends if span.planned.windows > 1]
+    # The end of a later period does count if it frees a lagging validator, because that validator's
     # deadline for catching up begins only then.
     laggards = {node for node, _, _ in simulation.suite.cluster.laggards()}
     ends = [span for span in ends if laggards.isdisjoint(host.id for host in span.hosts)]
@@ -154,7 +155,7 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
         fault = endless[0]
         if not any(ended(other, world.now_us + 1) for other in recording.faults):
             healing = ""  # ``heal()`` would do nothing
-        healing += '. Only its own "until" can end a repeating fault'
+        healing += '. If a repeating fault keeps this warning on, give that fault an "until"'
         # Extend the wait to the middle between two periods of the fault, when it is inactive.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2

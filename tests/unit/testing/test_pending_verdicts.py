@@ -132,3 +132,11 @@ def test_the_advice_names_heal_only_if_it_can_end_a_fault():
     assert verdict(c) == ("silent", "")
     c.crash("r1", "r2")
     advice(c, Inconclusive, r"call heal\(\)")
+
+
+def test_the_first_period_of_a_repeating_fault_is_pending_until_it_ends():
+    c = after_one_request()
+    c.fault("crash node=r3 for=20s every=60s")
+    c.run_for("5s")
+    follow(c, advice(c, Inconclusive, 'give that fault an "until"'), heals=False)
+    assert verdict(c) == ("silent", "")
