@@ -94,6 +94,15 @@ def slows_transfers(drawn: Scenario, base: Scenario) -> bool:
     return after.checkpoint_interval < min(3, before.checkpoint_interval)
 
 
+def with_short_window(scenario: Scenario, model: FaultModel, interval: int = 1) -> Scenario:
+    """Take a checkpoint every ``interval`` blocks, with a window of two checkpoints, so that even a
+    short absence needs a state transfer. A model without small limits keeps the user's window."""
+    if model.small_limits == 0:
+        return scenario
+    consensus = replace(scenario.consensus, checkpoint_interval=interval, window=2 * interval)
+    return replace(scenario, consensus=consensus)
+
+
 def with_small_pieces(scenario: Scenario, model: FaultModel) -> Scenario:
     """Make state transfers use many small pieces, unless the scenario or model rules that out."""
     stated = scenario.consensus.limits or ConsensusLimits()

@@ -13,6 +13,7 @@ from chainsim.explore.generate.model import cast_of, model_of
 from chainsim.explore.generate.strategies.timed import ADDITIONS
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import DEFAULT, drawn
 from scenarios.derived_facts import declared
 from scenarios.loader import load
 from scenarios.schema import Scenario
@@ -86,3 +87,10 @@ def test_each_combination_alone_exposes_its_mutant(name, number, check):
             assert not run_scenario(scenario).found
             return
     pytest.fail(f"no draw exposed mutant {number}")
+
+
+def test_a_sweep_without_small_limits_keeps_the_window_of_its_base():
+    base = load("explore-base", ("explore.small_limits=0",))
+    model = model_of(base)
+    windows = {drawn(base, DEFAULT, model, seed).consensus.window for seed in range(150)}
+    assert windows == {base.consensus.window}

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.single_faults import drawn_kinds, message_types
-from chainsim.explore.generate.limits import may_shrink_windows
+from chainsim.explore.generate.limits import may_shrink_windows, with_short_window
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.declaration import Declaration
 from consensus.parameters import CLOCK_DRIFT_US
@@ -132,9 +132,7 @@ def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
     back_us = at_us + cast.timeout_us * stream.between(2, 6)
     when = When(event="executed", node=laggard, since=back_us, count=stream.between(1, 3))
     if not cast.protocol.opaque:
-        # The smallest window makes even a short absence need a state transfer.
-        consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
-        scenario = replace(scenario, consensus=consensus)
+        scenario = with_short_window(scenario, draw.model)
         when = stream.pick((when, When(event="state-transferred", node=laggard)))
     away = Isolate(node=laggard, at=at_us, until=back_us)
     crashes = [Crash(node=node, when=when) for node in draw.ordered(crashed)]

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from msgspec.structs import replace
-
 from chainsim.checks.liveness.single_source_catch_up import BY_BLOCKS, BY_STATE, intervals_per_step
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
-from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
+from chainsim.explore.generate.limits import (
+    may_shrink_windows,
+    with_short_window,
+    with_small_pieces,
+)
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.messages import CertifiedBatch, Checkpoint, State, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
@@ -61,7 +63,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
     deadline_us = intervals_per_step(len(cast.ids)) * scenario.consensus.status_interval
     during["for_"] = until_rest_us + deadline_us * 3 // 2
     forgeries = _forgeries(draw, victim, tuple(others)) if stream.chance(PPM // 2) else []
-    needs_state = stream.chance(PPM * 2 // 3)
+    needs_state = stream.chance(PPM * 2 // 3) and draw.model.small_limits != 0
     has_one_source = "mangle" not in kinds or stream.chance(PPM * 2 // 3)
     # Either only the ``bridge`` reaches the victim, or types of message are withheld, or both.
     if has_one_source:
@@ -74,8 +76,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
         lost += tuple(sorted(spare)) if stream.chance(PPM // 2) else ()
         faults.append(Mangle(type=lost, to=(victim,), drop=True, **during))
     if needs_state:
-        consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
-        scenario = with_small_pieces(replace(scenario, consensus=consensus), draw.model)
+        scenario = with_small_pieces(with_short_window(scenario, draw.model), draw.model)
     return scenario, [*faults, *forgeries]
 
 

@@ -39,7 +39,7 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     """Return the scenario to run and, with probability ``CHANCE``, the faults of one pattern.
 
     With a pattern, the scenario's checkpoint interval and window are halved, so that even a short
-    run reaches a checkpoint.
+    run reaches a checkpoint. A model without small limits keeps them.
     """
     # The patterns aim at particular messages, which can't be read in an *opaque* protocol.
     kinds = set() if draw.cast.protocol.opaque else set(drawn_kinds(draw.model))
@@ -50,10 +50,12 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
         scenario, faults = draw_transfer(draw, scenario)
         return (scenario, faults) if faults else draw_laggard(draw, scenario)
     consensus = scenario.consensus
-    interval = max(1, consensus.checkpoint_interval // 2)
-    window = max(2 * interval, consensus.window // 2)
-    consensus = replace(consensus, checkpoint_interval=interval, window=window)
-    return replace(scenario, consensus=consensus), draw.stream.pick(patterns)(draw, interval)
+    if draw.model.small_limits != 0:
+        interval = max(1, consensus.checkpoint_interval // 2)
+        window = max(2 * interval, consensus.window // 2)
+        consensus = replace(consensus, checkpoint_interval=interval, window=window)
+    faults = draw.stream.pick(patterns)(draw, consensus.checkpoint_interval)
+    return replace(scenario, consensus=consensus), faults
 
 
 def _compaction(draw: Draw, interval: int) -> list[Fault]:

@@ -11,11 +11,13 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from msgspec.structs import replace
-
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
-from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
+from chainsim.explore.generate.limits import (
+    may_shrink_windows,
+    with_short_window,
+    with_small_pieces,
+)
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of
 from nodes.byzantine.forging.malformed import SHAPE
 from scenarios.faults import Fault, When
@@ -75,5 +77,4 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
         for node in forgers:
             forgery = ByzantineFault(node=node, behaviour=FORGER, chance=chance, changes=changes)
             faults.append(forgery)
-    consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
-    return with_small_pieces(replace(scenario, consensus=consensus), draw.model), faults
+    return with_small_pieces(with_short_window(scenario, draw.model), draw.model), faults

@@ -22,7 +22,7 @@ from chainsim.explore.generate.faults.combinations import all_types_but_one
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
 from chainsim.explore.generate.faults.single_faults import message_types
-from chainsim.explore.generate.limits import has_room, with_small_pieces
+from chainsim.explore.generate.limits import has_room, with_short_window, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
 from consensus.messages import Reply, Request
@@ -133,8 +133,8 @@ def _with_growing_chain(draw: Draw, scenario: Scenario, desertion_us: int) -> Sc
     """Shrink the window, and add a load of one payment per time-out. The load lasts for more than a
     window of blocks after the desertion."""
     interval, timeout_us = draw.stream.pick((1, 1, 2)), draw.cast.timeout_us
-    consensus = replace(scenario.consensus, checkpoint_interval=interval, window=2 * interval)
-    stop_us = desertion_us + (consensus.window + 4) * timeout_us
+    scenario = with_short_window(scenario, draw.model, interval)
+    stop_us = desertion_us + (2 * interval + 4) * timeout_us
     load = Transfers(rate=HOUR_US // timeout_us, start=timeout_us, stop=stop_us)
-    scenario = replace(scenario, consensus=consensus, workload=(*scenario.workload, load))
+    scenario = replace(scenario, workload=(*scenario.workload, load))
     return with_small_pieces(scenario, draw.model)
