@@ -489,7 +489,7 @@ def test_raft_follower_that_discards_entries_is_blamed_for_lagging(monkeypatch):
     assert {(it.node, it.category) for it in findings} == {("r3", Failure.LAGGARD)}
 
 
-@pytest.mark.parametrize("fault", ["isolate node=r1", "crash nodes=r2,r3 for=100ms"])
+@pytest.mark.parametrize("fault", ["pause node=r1 for=100ms", "crash nodes=r2,r3 for=100ms"])
 def test_a_later_fault_does_not_erase_harm_that_the_run_has_shown(monkeypatch, fault):
     monkeypatch.setattr(Overriding, "PLAN", (withholds, "commit", "r1"))
     c = cluster(4, protocol=PbftVariant)

@@ -118,7 +118,7 @@ NO_AMOUNTS_IN = {
     "commodity": ("backed", "lot", "stock"),
     "context": ("left",),  # in an assertion
     "coupons": ("recorded", "wanted"),
-    "days": ("rate", "wanted"),
+    "days": ("rate", "expected"),
     "dvp": ("due",),
     "holidays": ("new[0]",),
     "limits": ("whole", "fraction", "refusal.detail"),  # a percentage, and a template's text
@@ -126,8 +126,8 @@ NO_AMOUNTS_IN = {
     "offers": ("due",),
     "parties": ("taken",),
     "queue_rules": ("share", "total"),
-    "redemption": ("pays",),
-    "series": ("other",),
+    "redemption": ("payment_day",),
+    "series": ("backed_series",),
     "units": ("allowed[0]",),
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
     "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "highest", "preset.denomination", "wording"),
