@@ -127,7 +127,7 @@ NO_AMOUNTS_IN = {
     "parties": ("taken",),
     "queue_rules": ("share", "total"),
     "redemption": ("payment_day",),
-    "series": ("backed_series",),
+    "series": ("backed_series", "other"),
     "units": ("allowed[0]",),
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
     "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "highest", "preset.denomination", "wording"),
