@@ -2,8 +2,8 @@
 
 A run, or a *sweep* (many runs under random faults), becomes a test suite. Its cases are the
 *checks* (built-in properties, such as agreement) and the *expectations* that its scenario states.
-A case passes only if it was judged and holds. One without a verdict is skipped, and so is a
-violation that the scenario expects or ignores.
+A case passes only if it was *judged* (the run gave it something to test) and holds. A case that was
+not judged is skipped, and so is a violation that the scenario expects or ignores.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Case(NamedTuple):
 
 
 class Suite(NamedTuple):
-    """The cases of one run or sweep. Names stay the same between builds, for CI's history."""
+    """The cases of one run or sweep. Names must be stable, because CI tracks cases by name."""
 
     name: str
     cases: Sequence[Case]
@@ -58,12 +58,12 @@ def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
     cases = [_check(check, expect) for check in summary.checks]
     cases += [_expectation(line, summary) for line in summary.expectations]
     if summary.ended == "interrupted":
-        # Only a violation counts in an unfinished run. A coverage check says that something should
-        # happen at some time, so it might still have passed.
-        violated = {f"check {check.name}" for check in summary.checks if check.kind != "coverage"}
+        # In an unfinished run, keep the violated checks and skip all other cases. A coverage check
+        # only demands that something happens at some time, so its failure is not final either.
+        conclusive = {f"check {check.name}" for check in summary.checks if check.kind != "coverage"}
         cases = [
             case
-            if case.status == "failure" and case.name in violated
+            if case.status == "failure" and case.name in conclusive
             else Case(case.name, "skipped", "the run was interrupted")
             for case in cases
         ]
@@ -100,7 +100,8 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
         return Case(name, "skipped", f"untested, because {UNTESTED_LIMIT}: {message}")
     if line.missed:
         return Case(name, "skipped", f"missed, which doesn't fail the run: {message}")
-    # ``expect.sometimes`` proves nothing if none of its coverage checks was judged.
+    # ``expect.sometimes`` requires coverage checks to pass, so it proves nothing if none was
+    # judged.
     is_vacuous = line.name == "sometimes" and not any(
         check.judged for check in summary.checks if check.kind == "coverage"
     )
@@ -112,8 +113,9 @@ def of_rows(
 ) -> Suite:
     """A JUnit suite with a case for each run of ``run --vary``.
 
-    It has an error if an interruption left fewer runs than were ``planned``, or came before full
-    runs had confirmed the quick estimates (*screening*).
+    The suite gets an error case if the command was interrupted: either there are fewer ``rows``
+    than ``planned``, or some rows are only quick estimates (*screened*) that no full run has
+    confirmed.
     """
     cases = [_row(row) for row in rows]
     if len(rows) < planned:
@@ -184,15 +186,16 @@ def _kind(report: SweepReport, kind: str) -> Case:
 
 
 def _findings(report: SweepReport, kind: str) -> str:
-    """Lists a sweep's failure groups of one ``kind``; lists all groups if none is of that kind."""
+    """Describes a sweep's failures of one ``kind``, a line for each group of similar failures. If
+    no group has that kind, all groups are listed."""
     groups = [group for group in report.groups if group.kind == kind] or report.groups
     count = f"{report.failures_by_kind[kind]} of {report.runs} seeds fail"
     return "\n".join((count, *map(_group, groups)))
 
 
 def _group(group: Group) -> str:
-    place = group.repeat or group.shrunk or group.run_dir
-    saved = f" ({place})" if place and not group.is_mismatch else ""
+    path = group.repeat or group.shrunk or group.run_dir
+    saved = f" ({path})" if path and not group.is_mismatch else ""
     return f"seed {group.seed} violates {group.check}: {group.detail}{saved}"
 
 
@@ -205,7 +208,7 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
     for suite, name in zip(suites, _distinct(suite.name for suite in suites), strict=True):
         element = ElementTree.SubElement(root, "testsuite", {"name": name, **_totals([suite])})
         for case, title in zip(
-            suite.cases, _distinct(each_case.name for each_case in suite.cases), strict=True
+            suite.cases, _distinct(case.name for case in suite.cases), strict=True
         ):
             child = ElementTree.SubElement(
                 element, "testcase", classname=name, name=title, time="0"

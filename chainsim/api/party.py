@@ -75,8 +75,8 @@ class _DeployedParty(GivesHints):
             money = self._names.money(plain, "pay")
             source = self._names.account(self.id, money.asset, "from").id
             to = self._names.id_of(to, "to")
-            # An account that was opened later is known only by its full id. A guess from a party's
-            # name could pay whoever has opened an account of that name.
+            # An account that was opened after genesis must be given by its full id. Guessing the id
+            # from a party's name could pay a stranger who has opened an account with that id.
             target = to if "/" in to else self._names.account(to, money.asset, "to").id
         except VerbError as error:
             remedy = f"For an account or series that is not in the genesis, {otherwise}"
@@ -184,7 +184,8 @@ class Party(_DeployedParty):
         return answer
 
     def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
-        """Sends ``orders`` in this thread's turn; with None, only waits for pending requests."""
+        """Sends ``orders``, or with None only waits for pending requests. Threads that share the
+        folder take turns, so this first waits for the folder to be free."""
         _refuse_inside_trio()
         _warn(orders or ())
         cosigner_folders = [Folder(Path(other)) for other in cosigners]

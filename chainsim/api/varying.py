@@ -32,8 +32,7 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     harmed_assets = dict.fromkeys(asset for row in rows for asset in row.money.assets)
     has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
     names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
-    # An outage of two targets varies another setting than that of one, but all lines need the
-    # same columns.
+    # Runs may vary different settings, but every line of a CSV file needs the same columns.
     paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
     paths.pop("seed", None)
     return [
@@ -59,7 +58,7 @@ def rank_cells(
     - ``screened_value``: The ranked figure as screening estimated it.
     """
     places = ranking.places()
-    further = []
+    added_cells = []
     for rank, asset, row in places:
         cells_of_row: dict[str, object] = {
             "rank": rank,
@@ -67,14 +66,14 @@ def rank_cells(
             "rank_asset": asset,
             "command": command(row),
         }
-        further.append(cells_of_row)
+        added_cells.append(cells_of_row)
         for name in HARM if ranking.is_money else ():
             cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
             estimate = row.money if row.is_screened else row.estimate
             cells_of_row["screened_value"] = estimate and estimate.amount(asset, ranking.figure)
-    return [place.row for place in places], further
+    return [place.row for place in places], added_cells
 
 
 def _figure_cells(

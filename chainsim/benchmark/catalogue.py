@@ -1,8 +1,8 @@
 """The list of all *rows* of ``chainsim bench``: named measurements of chainsim's own speed.
 
-A row's description names the unit whose cost it reports. A *decision* is a block of one
-transaction. In rows that end in ``-once``, the validators share one execution of each block
-(``memoise``); in the others, each executes it.
+Each row reports the cost of one unit of work, which its description names first. A *decision* is
+the agreement on one block with a single transaction. In rows that end in ``-once``, the validators
+share one execution of each block (``memoise``); in the others, every validator executes it.
 """
 
 from __future__ import annotations

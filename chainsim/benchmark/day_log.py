@@ -1,7 +1,7 @@
 """The benchmark of a replayed log: a day of payments between 50 banks, from a CSV file.
 
-The rows ``log-N`` replay N payments in a shortened day, so that a block holds 20 of them. They use
-four validators with fast signatures, and include loading, trace and all checks.
+It measures a whole run with four validators: loading the file, simulating, tracing and all checks.
+The benchmarks named ``log-N`` replay N payments at 200 a second, in a day shortened to fit.
 """
 
 from __future__ import annotations

@@ -18,8 +18,9 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import ended_in_error
 
 FileCheck = Literal["quick_check", "integrity_check"] | None
-"""SQLite's test of a whole file: of its pages, or also of its indexes. None tests only its size."""
-_STATES: Final = {
+"""Which SQLite pragma tests the file: ``quick_check`` reads all pages, and ``integrity_check`` also
+verifies the indexes. With None, only the file's size is checked."""
+_ERROR_TEXTS: Final = {
     "SQLITE_BUSY": "is locked; close the program that uses it",
     "SQLITE_READONLY_ROLLBACK": "has an unfinished edit; open it in SQLite once to undo that",
 }
@@ -54,8 +55,8 @@ class Database:
             cursor.close()
 
     def columns(self, table: str) -> tuple[str, ...]:
-        """The names of a table's columns; empty if the file has no such table. A view doesn't
-        count, because it could give each reader other rows, or never end."""
+        """The names of a table's columns; empty if the file has no such table. An SQL view counts
+        as missing, because its query could return different rows each time, or run forever."""
         query = (
             "SELECT info.name FROM sqlite_master own, pragma_table_xinfo(own.name) info "
             "WHERE own.type = 'table' AND own.name = ? ORDER BY cid"
@@ -97,13 +98,13 @@ def opened(
                 yield database
     except errors as error:
         name = getattr(error, "sqlite_errorname", "")
-        problem = _STATES.get(name, f"is not a run's chain database: {error}")
+        problem = _ERROR_TEXTS.get(name, f"is not a run's chain database: {error}")
         raise Unreadable(f"{path} {problem}") from None
 
 
 def _is_final(path: Path) -> bool:
-    """Whether the file has all rows of a finished run. A journal means that some program is editing
-    it; a reader that ignored the journal would judge other rows than that program shows."""
+    """Whether the run has finished and no program is editing the file, so that it is safe to read
+    without a lock. A journal or write-ahead log beside the file is the sign of an edit."""
     file = path.resolve()  # SQLite keeps the journal beside the target of a link
     has_journal = any(Path(f"{file}-{kind}").exists() for kind in ("journal", "wal"))
     is_finished = path.with_name("summary.json").is_file()  # a run writes it after its chain

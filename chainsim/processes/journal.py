@@ -68,6 +68,7 @@ class Traffic(msgspec.Struct):
         in_flight = (
             sum(self.sent.values()) - sum(self.delivered.values()) - sum(self.dropped.values())
         )
+        # A negative balance means that some messages were delivered twice: it counts as duplicates.
         return MessageCounts(
             self.sent,
             self.delivered,
@@ -119,8 +120,8 @@ class Snapshot(msgspec.Struct, frozen=True, tag="reading"):
 
 
 class Access(msgspec.Struct, frozen=True, tag="access"):
-    """Trace entry: a deployed node's public keys and its observers' keys. It is written before the
-    node boots, and whenever they change."""
+    """Trace entry: the public keys of a deployed node and of the observers that it serves. It is
+    written before the node boots, and whenever the keys change."""
 
     keys: tuple[bytes, ...]
     observers: dict[NodeId, bytes]
@@ -168,7 +169,8 @@ Entry = Record | Note
 
 
 class _Packed(msgspec.Struct, tag="record"):
-    """A record whose protocol-dependent field is encoded separately, in ``shared``."""
+    """A ``Record`` as it is stored. The type of one field, such as a block, may depend on the
+    consensus protocol. That field is encoded in ``shared``, and all others in ``plain``."""
 
     plain: msgspec.Raw
     shared: msgspec.Raw
@@ -236,8 +238,8 @@ class Reader:
         }
 
     def more(self, size: int | None = None) -> Iterator[Entry]:
-        """The entries that weren't read yet, within the first ``size`` bytes. Raises ``OSError``,
-        and ``InvalidFrame`` at a damaged one."""
+        """Yields the unread entries within the file's first ``size`` bytes (default: all). Raises
+        ``OSError``, or ``InvalidFrame`` at a damaged entry."""
         if size is None:
             size = self._path.stat().st_size
         if size <= self._offset:

@@ -1,8 +1,9 @@
 """Fills the queues of a paused process with the messages of skipped idle time.
 
-``skipping`` simulates one idle period as a *sample*, and jumps over its repetitions. A process that
-a fault has paused would have received those messages all the same. It must read them when it
-continues, and they leave less room for the messages that follow them.
+To save time, the simulator runs one idle period as a *sample*, and jumps over its repetitions (see
+``skipping``). A process that a fault has paused would have received the messages of those
+repetitions. They matter, because it must work through them when it resumes, and because they take
+up room in its queues. So this module queues copies of the sample's messages.
 """
 
 from __future__ import annotations
@@ -22,15 +23,16 @@ from consensus.messages import Message
 from nodes.validator import Validator
 
 MAX_UNAWAITED: Final = 1000
-"""The most skipped messages that are queued per connection, as long as a quorum runs.
+"""The maximum length of a connection's queue, provided that the others can decide without the node.
 
-Such a queue has no limit, and answering a day of heartbeats would cost most of the run's time.
-Leaving them out lets the node catch up seconds sooner, but the service does not wait for it.
+With flow control (TCP) the queue is really unlimited, but simulating the answers to a day of
+heartbeats would take most of the run's time. The cap lets the node catch up a few seconds too
+early, which is harmless as long as the service doesn't depend on it.
 """
 
 
 class Backlog:
-    """The messages that reached a paused host in the sampled period, which has just ended."""
+    """Replays to a paused host the messages that it received in the sample, after ``since_us``."""
 
     def __init__(self, network: Network, host: SimHost, since_us: int, period_us: int) -> None:
         self._network: Final = network
@@ -68,22 +70,21 @@ class Backlog:
                     host.ingress.push(*queue, (Receive, event_id, message), at_us, limited=False)
                 else:
                     host.inbox.add(at_us, event_id, message)
-        for message in refused:  # if any repetitions are left, all queues are full
+        for message in refused:  # the loop stops early once all queues are full; count the rest
             self._refuse(message, times)
 
     def _refuse(self, message: Message, times: int) -> None:
-        if not self._has_flow_control:  # a connection loses nothing
+        if not self._has_flow_control:  # with flow control, the message waits at its sender
             self._network.dropped[type(message), "overflow"] += times
 
 
 def _runs_quorum(network: Network) -> bool:
-    """Whether a quorum of some running validator's committee, and a member that may lead it, are
-    neither down nor paused."""
+    """Whether the network can decide blocks without the nodes that are down or paused."""
     running = {id_: host.node for id_, host in network.hosts.items() if host.up and not host.paused}
     committees = (node.committee for node in running.values() if isinstance(node, Validator))
     return any(can_decide(committee, running) for committee in committees)
 
 
 def _queue_of(event_id: int, message: Message) -> tuple[int, int]:
-    """The class and the sender of the queue in which a message waits."""
+    """Identifies a message's queue: (client or consensus traffic, number of the sender)."""
     return CLIENTS if type(message) in OF_CLIENTS else CONSENSUS, event_id >> INSTANCE_SHIFT

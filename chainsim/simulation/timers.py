@@ -51,8 +51,11 @@ class Timers(nodes.host.Timers):
         del self._host, self._on_expiry
 
     def follow(self, now_us: int, clock: Clock | None, unnoticed_us: int) -> None:
-        """Reschedule the timers after the host's clock changed; ``clock`` is the previous one. Each
-        keeps its remaining local time, minus the ``unnoticed_us`` that a clock jump skipped."""
+        """Reschedule the timers after a fault replaced the host's clock; ``clock`` is the old one.
+
+        Each timer keeps its remaining local time, less ``unnoticed_us`` if the clock jumped
+        ahead."""
+        # ``RIGHT`` is a clock without drift. A heap entry begins (time, kind, event id).
         before, after = clock or RIGHT, self._host.clock or RIGHT
         if before.rate_ppm == after.rate_ppm and not unnoticed_us:
             return

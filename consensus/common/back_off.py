@@ -1,13 +1,16 @@
 """Lets an idle network send fewer STATUS messages (rule 17).
 
-A STATUS reports a replica's progress, so that peers can resend what it lacks. A replica without
-progress normally sends one at every *tick* of its status timer. During *back-off* it sends one in
-32. A peer *confirms* the replica's state by reporting the same one.
+A STATUS reports a replica's progress, so that peers can resend what it lacks. A replica that makes
+no progress normally sends one at every *tick* of its status timer. During *back-off* it sends one
+only every 32 ticks. A peer *confirms* the replica's state by reporting the same state.
 
-A replica backs off only while a quorum has recently confirmed its own state. Every decision and
-every view change involves an honest member of that quorum, which then stops confirming the old
-state. So the confirmations of a replica that was left behind expire, and it returns to one STATUS
-per interval. Until then, the replicas that moved on *notify* it: they send it theirs at every tick.
+A replica that was left behind must not back off, or it would be slow to catch up. So a replica
+backs off only while a quorum has recently confirmed its state. Every decision and every view change
+involves an honest member of that quorum, which then stops confirming the old state. The
+confirmations expire, and the lagging replica returns to one STATUS per tick. Until then, the
+replicas that moved on *notify* it: they send it their own STATUS at every tick.
+
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ confirmed the new state. The margin covers message delays and clock drift."""
 
 
 def _state(status: Status) -> tuple[object, ...]:
+    """The fields that must be equal for one STATUS to confirm another."""
     return status.epoch, status.view, status.active, status.stable, status.executed, status.slots
 
 
@@ -53,6 +57,7 @@ class BackOff:
         self._peers: tuple[NodeId, ...] = ()
         """The peers to notify: the committee, and members that have just left it."""
         self._changed_us = self._broadcast_us = self._sent_us = 0
+        """When the state last changed, STATUS last went to all peers, and last went to any peer."""
 
     def progressed(self) -> None:
         """Note that the replica's state has changed since the last tick."""
@@ -89,13 +94,14 @@ class BackOff:
         else:
             unconfirmed, self._peers = (), core.others
         self._repeat(own, unconfirmed)
-        begins, self.active = not self.active, True
+        is_first_tick, self.active = not self.active, True
         if not unconfirmed:
             due_us = self._broadcast_us + IDLE_INTERVALS * interval_us - core.now_us
             return max(interval_us, min(due_us, valid_us))
-        # Members notify at different times, so a repaired link is used sooner.
+        # Shorten the first interval by an amount that differs between members. Their notifications
+        # are then staggered, so a lagging peer hears one soon after its links are repaired.
         offset_us = interval_us * core.position // (2 * core.committee.n)
-        return interval_us - offset_us if begins else interval_us
+        return interval_us - offset_us if is_first_tick else interval_us
 
     @property
     def is_confirmed(self) -> bool:
@@ -154,6 +160,7 @@ class BackOff:
         own, peer, now_us = self._own, status.sender, self._core.now_us
         if own is None or status != self._statuses.get(peer) or _state(status) != _state(own):
             return False
+        # Repeats that arrive within half an interval are not recorded.
         if now_us - self._heard_us.get(peer, 0) >= self._interval_us // 2:
             self._heard_us[peer] = now_us
         return True

@@ -1,8 +1,11 @@
 """Rebuilds a replica from its disk after a restart (rules 23, 24 and 26).
 
-The disk has the executed blocks and the *vote log*, in which the replica recorded each promise
-before it sent it. The log is replayed in order and the votes that it implies are signed again. They
-equal the votes before the crash, so a replica never contradicts itself.
+The disk has the executed blocks and the *vote log*, in which the replica recorded each vote before
+it sent it. The log is replayed in order and its votes are signed again. They equal the votes before
+the crash, so a replica never contradicts itself. The disk may also have a *base*: a snapshot of the
+state at a stable checkpoint, after which the blocks begin.
+
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -67,7 +70,9 @@ class Recovery(ABC):
         self._restore_checkpoints(blocks)
         certified = core.checkpoints.certified
         if certified is not None:
-            core.checkpoints.adopt_state(certified)  # blocks or the state itself may be lost (25)
+            # The crash may have lost the checkpoint's blocks or state, which are then fetched
+            # (rule 25).
+            core.checkpoints.adopt_state(certified)
         self.resume()
         if log_is_behind:  # log the newer checkpoint before any record that depends on it
             core.out.append(Compact(tuple(core.checkpoints.live_records())))
@@ -91,7 +96,7 @@ class Recovery(ABC):
                 core.muted = record.reason
             case CheckpointRecord():
                 state = states.get(record.checkpoint.sequence)
-                # Asking the sign guard records the vote there, so that no other one is signed.
+                # ``allows`` also remembers the vote, so the guard will refuse a conflicting one.
                 if record.checkpoint.sequence > core.stable:
                     core.guard.allows(record.checkpoint)
                 if record.checkpoint.sequence > core.stable and state is not None:

@@ -20,7 +20,7 @@ from consensus.qbft.schedule import EMPTY
 
 
 class EmptyRounds:
-    """QBFT's implementation of ``consensus.idle.EmptyRounds``."""
+    """QBFT's implementation of ``consensus.idle.EmptyRounds``, which documents each method."""
 
     block_timer: Final[TimerKey] = EMPTY
     status_timer: Final[TimerKey] = STATUS

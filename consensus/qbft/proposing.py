@@ -2,7 +2,8 @@
 
 In round 0 it builds a new block once the block interval has passed. In a later round it waits for a
 quorum of ROUND-CHANGEs, and must repeat the highest prepared block among them, if there is one.
-*Flow control* (``core.pacer``) makes new blocks smaller if recent ones were too slow.
+*Flow control* (``core.pacer``) makes new blocks smaller if recent ones were too slow. In this code,
+``core.view`` is the round. Rule numbers are those of ``consensus/qbft/README.md``.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ class Proposer:
         self._max_txs: Final = configured(core.parameters).block_txs(
             core.parameters.block_max_txs, execute_us
         )
-        self._armed = False
+        self._armed = False  # whether the timer ``BLOCK`` is running
         self._last_us: int | None = None
         """When the last proposal was accepted."""
         self._due_us = 0
@@ -59,14 +60,17 @@ class Proposer:
             return
         if not (current.proposal and current.proposal.batch) or current.accepted_us is None:
             return
-        # The round includes the execution of the previous block, so either size may be the cause.
+        # A round's duration includes executing the previous block, so either block may be the
+        # cause. To be cautious, blame a slow round on the larger one, and credit a fast one to the
+        # smaller.
         size = len(current.proposal.batch.requests)
         smaller, larger = sorted((size, self._last_size))
         self._last_size = size
         if core.now_us - self._due_us > core.pacer.target_us:
             core.pacer.measured(larger, self._due_us, core.now_us)
-        elif decided and core.view == 0:  # in later rounds, the time to send it is unknown
-            load = max(smaller, min(larger, MIN_IN_FLIGHT + 1))  # tiny only if both are
+        elif decided and core.view == 0:  # ``_due_us`` is only meaningful in round 0
+            # Report a tiny size (up to ``MIN_IN_FLIGHT``) only if both blocks were tiny.
+            load = max(smaller, min(larger, MIN_IN_FLIGHT + 1))
             core.pacer.measured(load, self._due_us, core.now_us)
 
     def timer_fired(self) -> None:
@@ -112,8 +116,8 @@ class Proposer:
         return min(self._max_txs, self.core.pacer.limit)
 
     def _waits_for_interval(self) -> bool:
-        """Whether the next proposal must wait for the block interval; if so, set its timer. Full
-        blocks and those that fill up an epoch wait only if the interval is strict."""
+        """Whether the next proposal must wait for the block interval; if so, set its timer. A full
+        block, or an empty one that pads an epoch, waits only with ``paces_full_blocks``."""
         core = self.core
         full = core.pool.fills_block(self._block_limit)
         if (full or core.membership.must_fill) and not core.schedule.conduct.paces_full_blocks:
@@ -130,9 +134,11 @@ class Proposer:
         return wait_us > 0
 
     def _build(self, changes: tuple[RoundChange, ...], *, is_timer: bool) -> None:
-        """Propose a new block. If building takes time, the round's timer starts first (rule 21)."""
+        """Build and propose a new block, justified by the ROUND-CHANGEs ``changes``."""
         core = self.core
         if core.preexecution.is_used and not is_timer:
+            # Executing the block first takes time. Put that off to a new event, so that the round's
+            # timer is already running meanwhile (rule 21).
             self._armed = True
             core.set_timer(BLOCK, 0)
             return

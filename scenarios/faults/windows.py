@@ -11,7 +11,7 @@ from scenarios.faults.base import Fault
 from scenarios.faults.primitives import NewKey, RecoverNext, Rot
 
 MOMENTS: Final = (NewKey, RecoverNext, Rot)
-"""Primitives that act once, when their fault begins."""
+"""The basic actions of faults (*primitives*) that happen in an instant and have no duration."""
 
 
 class Window(msgspec.Struct, frozen=True):
@@ -28,7 +28,7 @@ class Window(msgspec.Struct, frozen=True):
 
 def is_over_by(fault: Fault, at_us: int) -> bool:
     """Whether a fault is certain to have ended for good at ``at_us``."""
-    if fault.when is not None:
+    if fault.when is not None:  # an event triggers it, so only a fixed end time is certain
         return fault.length_us() is None and fault.until is not None and fault.until <= at_us
     if fault.every is not None and (fault.until is None or fault.until > at_us):
         return False
@@ -40,7 +40,7 @@ def is_over_by(fault: Fault, at_us: int) -> bool:
 def windows(fault: Fault, duration_us: int) -> Iterator[Window]:
     """Yield the active intervals of a fault that is scheduled by time rather than by an event."""
     begins_us = fault.begins_us() or 0
-    if fault.ENDS_THEN:
+    if fault.ENDS_THEN:  # such as a late start: it lasts from time 0 until ``at``
         yield Window(begins_us, fault.at)
         return
     if all(isinstance(primitive, MOMENTS) for primitive in fault.primitives()):

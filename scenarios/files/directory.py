@@ -1,24 +1,20 @@
 """Matches the names in data files to a scenario's parties, accounts and assets.
 
-A spreadsheet may say "Habib Bank" where the scenario has the id ``bank-a``. The directory works on
-the unvalidated TOML document, and adds the parties and accounts that files introduce to its
-``genesis`` table, the ledger's initial state. A saved scenario thus has them without the files. A
-*crowd* is a numbered group of investors that the scenario declares with a count. The roles ``sbp``
-and ``pvara`` are the central bank and the regulator.
+A spreadsheet may say "Habib Bank" where the scenario has the id ``bank-a``. The ``Directory`` finds
+that id in the unvalidated TOML document. It adds unknown parties and accounts to the document's
+``genesis`` table (the ledger's initial state), so that a saved scenario has them without the files.
+A *crowd* is a group of investors that the scenario declares with a name and a count.
 
 A file may also name a party by its node's ``name``. Two names are equal if they differ only in
 letter case, in the amount of space between words, or in their Unicode form. If a name in a file
 equals no declared one, its form decides:
 
-- Differs from that of one declared party only in accents, spaces or punctuation: that party; the
-  summary lists each such match.
-- Fits several parties: the file is refused; for a log, the user is asked which is meant.
-- Has other vowel signs or other groups of digits, as ``123-45`` and ``12-345``: another party.
-- Is a firm's, and begins with a declared name: a new party, with a warning.
+- It differs from one declared name only in accents, spaces or punctuation: it means that party.
+- It fits several parties: ``AmbiguousName`` asks the user to choose.
+- It differs in vowel signs or in the grouping of digits (``123-45``, ``12-345``): a new party.
+- It is a firm's name that begins with a declared name: a new party, with a warning.
 
-A number that a workbook shows as ``000123`` has that id, unless the scenario or an earlier file
-uses only ``123``. If a new party's ASCII id doesn't spell its name, tables show both: ``করিম
-(party-18)``.
+Ids are ASCII, so a party may get an id that doesn't resemble its name: ``করিম (party-18)``.
 """
 
 from __future__ import annotations
@@ -67,7 +63,8 @@ class Directory:
         self.genesis: Final = RawGenesis(document)
         merged = self.genesis.merged
         nodes = (*named_tables(document, "validators"), *named_tables(document, "observers"))
-        self.parties: Final = {  # a node's name doesn't become that of its party in the ledger
+        # Every node is a party too, but that party doesn't take over the node's ``name``.
+        self.parties: Final = {
             node["id"]: {key: value for key, value in node.items() if key != "name"}
             | {"role": "validator"}
             for node in nodes
@@ -80,22 +77,23 @@ class Directory:
         self.created: Final[set[str]] = set()
         """The ids of the parties that files added."""
         self.authority: Final = next(iter(self.with_role("pvara") or self.with_role("sbp")), None)
-        """The party that is recorded as having frozen a file's frozen balances."""
-        placed = (
+        """The party that is recorded as having frozen the frozen balances in a file: the regulator
+        (role ``pvara``), or else the central bank (role ``sbp``)."""
+        cities = (
             node.get("city", DEFAULT_NODE_CITY) for node in named_tables(document, "validators")
         )
-        self.node_cities: Final = set(map(str, placed))
+        self.node_cities: Final = set(map(str, cities))
         self._nodes = nodes
         self._listed = list(map(str, array_at(document, "cities")))
         self.node_roles: Final[dict[str, str]] = {
             node["id"]: node["role"] for node in nodes if str(node.get("role")) in PARTY_ROLES
         }
-        """The roles of nodes that a party can have too."""
+        """Node id -> its role, if that is also a valid role for a party."""
         self.is_complete = True
-        """False once a file of parties or balances is refused: any name may then be a party's."""
+        """False after a file of parties or balances was refused, so that parties may be missing."""
         self._declared = list(self.parties)
-        own_names = filter(self._owns_name, nodes)
-        self._parties = NameIndex(_names([*own_names, *self.parties.values()], "name", "lei"))
+        named_nodes = filter(self._owns_name, nodes)
+        self._parties = NameIndex(_names([*named_nodes, *self.parties.values()], "name", "lei"))
         self._series = NameIndex(_names(self.series.values(), "name", "isin"))
         self._accounts = NameIndex((id_, id_) for id_ in self.accounts)
         self._added: dict[tuple[str, str], str] = {}
@@ -105,10 +103,11 @@ class Directory:
         self._unpadded = {
             _unpadded(name): id_ for name, id_ in _names(self.parties.values(), "lei")
         }
-        """The first party with each code or name, apart from padding."""
+        """A code or name without padding (see ``_unpadded``) -> the first party that had it."""
         self._first_with_letters: dict[str, str] = {}
+        """The ``letters`` of a name -> the first party that a file added under such a name."""
         self._spellings: dict[str, frozenset[str]] = {}
-        """The unused spelling of a workbook's formatted number -> the ids that it may mean."""
+        """The spelling that ``spelling`` rejected for a cell -> the spellings chosen instead."""
         self._numbers = set(re.findall(r"[':](\d+)['/]", repr(document)))
         """The numbers that the scenario uses as names, as in "123" or "123/cash"."""
         self.begin_file(())
@@ -117,13 +116,15 @@ class Directory:
         """Prepare for the next file, whose options translate some names to ``stated_ids``."""
         self.matched: dict[str, str] = {}
         """The ids for those of the file's names that are only similar to a declared one."""
-        self._stated = set(stated_ids)
-        self._earlier = {*self._numbers, *self.parties, *self.accounts}
+        self._stated_ids = set(stated_ids)
+        self._in_use = {*self._numbers, *self.parties, *self.accounts}
+        """The names that the scenario and the earlier files use."""
         self._aliases = {key: min(ids) for key, ids in self._spellings.items() if len(ids) == 1}
         self._derived: set[tuple[str, str]] = set()
-        """The kinds and ids made from this file's names. A cell equals one only by chance."""
+        """(kind, id) for the ids that ``_new_id`` made up for this file. The file's author can't
+        know them, so a cell that equals such an id is not taken to mean it."""
         self._codes: dict[str, str] = {}
-        """The code by which this file's rows have named each party."""
+        """Party id -> the code, such as a BIC, by which this file's rows identify the party."""
 
     @property
     def cities(self) -> set[str]:
@@ -139,12 +140,14 @@ class Directory:
         return other
 
     def spelling(self, shown: str, stored: str) -> str:
-        """The name in a cell that shows 000123 and stores 123: the shown one, unless only the other
-        is in use already. Later files may write either, if that is unambiguous."""
+        """Choose the name for a spreadsheet cell that shows, say, 000123 but stores 123.
+
+        The shown form wins, unless the scenario or an earlier file uses only the stored form."""
         if shown == stored:
+            # A plain cell may use the spelling that was rejected in an earlier file.
             stem, slash, rest = shown.partition("/")
-            return shown if stem in self._earlier else self._aliases.get(stem, stem) + slash + rest
-        keeps_stored = stored in self._earlier and shown not in self._earlier
+            return shown if stem in self._in_use else self._aliases.get(stem, stem) + slash + rest
+        keeps_stored = stored in self._in_use and shown not in self._in_use
         name, other = (stored, shown) if keeps_stored else (shown, stored)
         self._spellings[other] = self._spellings.get(other, frozenset()) | {name}
         return name
@@ -153,21 +156,21 @@ class Directory:
         """The id of the party with this id, full name or LEI, or whose node has this name. Raises
         ``FileError`` if there are several."""
         is_id = name in self.parties or self._in_crowd(name, "-")
-        if not is_id and name not in self._stated and name_key(name) in self._namesakes:
+        if not is_id and name not in self._stated_ids and name_key(name) in self._namesakes:
             raise AmbiguousName(name, self._namesakes[name_key(name)])
-        if found := self._find("party", name, self._parties, is_id=is_id):
-            return found
+        if party := self._find("party", name, self._parties, is_id=is_id):
+            return party
         # A BIC of eight characters is short for that of the head office, which ends in XXX.
         if bic := _BIC.fullmatch(name):
             other = bic[1] if bic[2] else f"{name}XXX"
-            found = self._find("party", other, self._parties, is_id=other in self.parties)
-            if found:
-                self.matched[name] = found
-        return found
+            party = self._find("party", other, self._parties, is_id=other in self.parties)
+            if party:
+                self.matched[name] = party
+        return party
 
     def coded_party(self, code: str, name: str) -> str | None:
-        """The id of the party with a row's code. Otherwise that of the party with its name, unless
-        another row has given that party another code."""
+        """The id of the party for a row that has both a code and a name; the code comes first.
+        None if neither is known, or if the party with that name already has another code."""
         party = self.party(code)
         if party is None and name_key(name) not in self._namesakes:
             party = self.party(name)
@@ -189,7 +192,9 @@ class Directory:
         return self._find("account", name, self._accounts, is_id=self.has_account(name))
 
     def _find(self, kind: str, name: str, declared: NameIndex, *, is_id: bool) -> str | None:
-        if is_id and name in self._stated:
+        """Look up a party or account (``kind``) among those that files added, then among the
+        ``declared`` ones. ``is_id`` says whether ``name`` is itself an existing id."""
+        if is_id and name in self._stated_ids:
             return name
         if added := self._added.get((kind, name_key(name))):
             return added
@@ -203,15 +208,16 @@ class Directory:
         return next(iter(ids), None)
 
     def ledger_names(self) -> NameIndex:
-        """The names of all parties and accounts so far, as a workload finds them in genesis."""
+        """An index of all parties and accounts so far, with only the names that genesis keeps."""
         accounts = ((id_, id_) for id_ in self.accounts)
         return NameIndex([*accounts, *_names(self.parties.values(), "name", "lei")])
 
     def namesake(self, party: str) -> str | None:
-        """Find an existing party that the new ``party`` may duplicate.
+        """Find an existing party that the new ``party`` may duplicate, trying in this order:
 
-        That is one whose code differs only in padding, an earlier new one with a similar name, or a
-        declared one with whose name a firm's begins, as "Kivu Bank Ltd" begins with "Kivu Bank".
+        - a party whose code differs only in padding, such as leading zeros;
+        - a party with a similar name that a file added earlier;
+        - a declared party whose name is a prefix ("Kivu Bank" for "Kivu Bank Ltd"), for firms only.
         """
         name = self.parties[party].get("name", party)
         code = self._codes.get(party)
@@ -369,11 +375,14 @@ class Directory:
         return id_
 
     def _owns_name(self, node: Raw) -> bool:
-        """Whether a node's name means that node, and doesn't spell the id of another party."""
+        """Whether a node's name may refer to the node. It may not if it reads like the id of
+        another party, as "Bank A" does for ``bank-a``."""
         id_ = derived_id(name := str(node.get("name", "")))
         return id_ == node["id"] or id_ not in self.parties or not are_alike(name, id_)
 
     def _in_crowd(self, id_: str, separator: str) -> bool:
+        """Whether ``id_`` is a crowd's investor (``retail-00042``) or account
+        (``retail/00042``)."""
         name, _, number = id_.rpartition(separator)
         count = self.crowds.get(name, {}).get("count")
         is_number = bool(re.fullmatch("[0-9]{5,7}", number))

@@ -1,11 +1,14 @@
 """Reads the records below a table's header, skipping titles, totals and notes.
 
-The reader of each kind of data file lists its ``Column``s, calls ``read`` with the header and the
-file's options, and converts the records. It must also pass the table to ``unused.account_for``.
+The reader of each kind of data file lists the ``Column``s that it expects, calls ``read`` with the
+header and the file's options, and converts the resulting records. It must also pass the table to
+``unused.account_for``. ``header.places`` maps a column's index to its (key, unit). A sheet with a
+``separator`` is from a text file, and one without is from a workbook.
 
 The options come from the scenario. ``skip`` leaves out lines, and ``where`` selects rows by a
-column's value, as in ``where = { Currency = "EUR" }``. A row is *doubtful* if it may be a total of
-other rows, and *damaged* if a merged cell or a stray comma makes its amount unreliable.
+column's value, as in ``where = { Currency = "EUR" }``, or by their *section*: the last heading
+above them. A row is *doubtful* if it may be a total of other rows, and *damaged* if a merged cell
+or a stray comma makes its amount unreliable.
 """
 
 from __future__ import annotations
@@ -43,7 +46,8 @@ from scenarios.support.short_lists import listed
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
 MAX_AREA: Final = 10_000_000
-"""The limit on rows times unread columns, which a small file with one long row can exceed."""
+"""The limit on records times unread columns. It bounds the work for a file with one very long
+row."""
 
 _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
 _YEAR: Final = re.compile(r"\b\d{4}\b")
@@ -67,13 +71,13 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     if remarks:
         options.summary.note(f"skipped as titles: {listed(quoted(row.text) for row in remarks)}")
     records, damaged = _records(header, rows, columns, options, remarks)
-    # A sheet without a separator is from a workbook, whose limit grows by a factor of 2 at most.
+    # ``size`` can at most double the limit for a workbook.
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
         raise too_large(limit, "rows")
     names = header.names
     apply_nil_names(records, options)
-    # Totals must be parsed before `where` can select rows, so the formats of numbers and dates are
-    # inferred from the rows that it will probably select.
+    # ``where`` can be applied only after the totals are found, and finding them needs the number
+    # format. So formats are inferred from a guess at the rows that ``where`` will select.
     likely, others = _likely_selection(records, header, options)
     table = Table(
         records=tuple(records),
@@ -89,7 +93,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     _check_options(table, names, options)
     skipped = [_record(row, places) for row in sheet.rows[header.index + 1 :] if row.line in skip]
     hidden = {row.line for row in rows if row.is_hidden}
-    # Remove the rows of totals, and keep them for the check of double counting below.
+    # Separate the rows of totals from the records. The check for double counting below needs them.
     records, doubts = without_totals(
         table, columns, skipped, [row.line for row in remarks], options
     )
@@ -188,8 +192,10 @@ def _records(
     options: Reading,
     remarks: list[SheetRow],
 ) -> tuple[list[Record], dict[int, FileError]]:
-    """Separate records from notes, which are appended to ``remarks``. Also returns, by line, the
-    errors of the damaged records that ``where`` may yet leave out."""
+    """Turn the rows into records, and append those that are notes to ``remarks``.
+
+    A damaged row raises ``FileError``, unless ``where`` might still leave it out. Its error is then
+    returned, in a dict by line."""
     damaged: dict[int, FileError] = {}
     last_selecting = max(_selecting_columns(header, options), default=0)
     title, section = header.title, remarks[-1].text if remarks else ""
@@ -218,7 +224,7 @@ def _records(
             if header.sheet.separator == "," and any(row.cells[len(title) :]):
                 numeric = (record.cells.get(column.key) for column in columns if column.numeric)
                 if split := _split_number(row, filter(None, numeric)):
-                    # A split shifts the later cells, so they can't tell if the row is selected.
+                    # The split has shifted the later cells, so ``where`` can't rely on those.
                     if not options.where or split.column <= last_selecting:
                         raise split
                     damaged[row.line] = split
@@ -236,8 +242,8 @@ def _records(
 def _selected(
     records: list[Record], header: Header, doubtful: Collection[int], options: Reading
 ) -> list[Record]:
-    """The records that ``where`` selects; those on ``doubtful`` lines may be totals. Raises
-    ``FileError`` if there are none."""
+    """The records that ``where`` selects. ``doubtful`` has the lines that may be totals. Raises
+    ``FileError`` if ``where`` names an unknown column, or a value that no row has."""
     names = header.names
     for name, value in options.where.items():
         indexes = [n for n, title in enumerate(names) if title == name]
@@ -315,7 +321,8 @@ def _likely_selection(
 
 
 def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection[int]) -> bool:
-    """Whether the cells of a column seem to name each group of records only in its first row."""
+    """Whether a column seems to label groups of rows, with each label only in a group's first
+    row."""
     labels = [
         cell
         for cell, record in zip(cells, records, strict=True)
@@ -325,8 +332,8 @@ def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection
 
 
 def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
-    """Line -> displayed text, for the cells of a workbook's column that ``value`` selects by that
-    text. For example, the number 42 may be displayed as 0042."""
+    """Let ``where`` match a workbook's cells as they are displayed, such as 0042 for the number 42.
+    Returns line -> displayed text, for the cells in column ``index`` that match ``value``."""
     wanted = folded(value).split("|")
     rows = (row for row in header.sheet.rows if row.formats)
     cells = (cell for row in rows for cell in _record(row, {index: ("id", "")}).cells.values())
@@ -350,16 +357,14 @@ def _number_formats(
     columns: tuple[Column, ...],
     options: Reading,
 ) -> Callable[[int], Numbers]:
-    """Return a function that gives the number parser of a column (from 1; 0 for all together).
+    """Return a function from a column's number (from 1; 0 for all together) to its number parser.
 
-    The decimal mark is inferred from the column's cells. The unnamed columns of a matrix share one
-    parser. The rows that are ``left_out`` count only if ``records`` don't show the mark, and if
-    they don't contradict each other.
+    The decimal mark is inferred from the cells of ``records``. If they don't reveal it, the rows
+    that ``where`` has ``left_out`` are used too, unless that gives contradictory evidence. In a
+    matrix, whose numeric columns have no fixed headers, all columns share one parser.
     """
-    separator, numeric = (
-        header.sheet.separator,
-        {column.key: column for column in columns if column.numeric},
-    )
+    separator = header.sheet.separator
+    numeric = {column.key: column for column in columns if column.numeric}
     numeric_indexes = [n for n, (key, _) in header.places.items() if key in numeric]
 
     def inferred_from(rows: list[Record], indexes: list[int]) -> Numbers:
@@ -374,9 +379,9 @@ def _number_formats(
         return selected if of_all.contrary else of_all
 
     @cache
-    def of(column: int) -> Numbers:
+    def parser_of(column: int) -> Numbers:
         if column and not any(field.names for field in numeric.values()):
-            return of(0)
+            return parser_of(0)
         parser = inferred([column - 1] if column else numeric_indexes)
         if parser.mark or not parser.ambiguous:
             return parser
@@ -391,12 +396,12 @@ def _number_formats(
             return usual
         return parser
 
-    return of
+    return parser_of
 
 
 def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]:
-    """Return a function that gives the date parser inferred from the columns in use. In a scenario
-    with ``schema = 1``, the other columns decide the order of day and month if it is still open."""
+    """Return a function that gives the date parser, as inferred from the columns that are read. If
+    those leave the order of day and month open, scenarios with ``schema = 1`` use all columns."""
 
     @cache
     def dates() -> Dates:
@@ -412,10 +417,10 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 def _six_digit_orders(
     records: list[Record], left_out: list[Record], names: list[str], options: Reading
 ) -> Callable[[int], str]:
-    """Return a function that gives the order of day, month and year in a column's dates such as
-    270104, if only one order puts them near the run's first day.
+    """Return a function from a column's number to the order of day, month and year in its six-digit
+    dates, such as 270104. The order is "" unless only one puts them near the run's first day.
 
-    Each column has its own order, since dates from SWIFT messages may stand beside others.
+    Each column has its own order, because dates from SWIFT messages may stand beside others.
     """
 
     def texts_of(rows: list[Record], column: int) -> list[str]:
@@ -424,7 +429,7 @@ def _six_digit_orders(
         return sorted(filter(SIX_DIGITS.fullmatch, texts))
 
     @cache
-    def of(column: int) -> str:
+    def order_of(column: int) -> str:
         if options.dates or options.first_day is None or not column:
             return ""
         order = order_near(texts_of([*records, *left_out], column), options.first_day)
@@ -435,7 +440,7 @@ def _six_digit_orders(
             options.summary.note(f"{text}, which alone fits calendar.start")
         return order
 
-    return of
+    return order_of
 
 
 def _texts(cells: Iterable[Cell]) -> Iterable[str]:
@@ -455,7 +460,8 @@ def _is_units(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> boo
 
 
 def _is_note(row: SheetRow, options: Reading, *, needs_several: bool) -> bool:
-    """Whether a row is a single text that is marked as a note or cannot be a complete record."""
+    """Whether a row is a note or heading: a single text that begins like "Source:", or that can't
+    be a record. ``needs_several`` says that a record needs more than one cell."""
     filled = [cell for n, cell in enumerate(row.cells) if cell != "" and n not in row.merged]
     if len(filled) != 1 or not isinstance(filled[0], str) or filled[0] in ERRORS:
         return False

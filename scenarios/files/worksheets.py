@@ -22,7 +22,7 @@ from scenarios.support.short_lists import listed
 from scenarios.syntax.toml_writer import inline
 
 MAX_SUGGESTED: Final = 100
-"""The maximum number of lines and ranges in the ``skip`` that a warning suggests."""
+"""A warning suggests the option ``skip`` only if that needs at most this many lines and ranges."""
 
 Reader = Callable[[list[Sheet], Reading], Content]
 """Finds one kind of table among some sheets, and converts it."""
@@ -73,20 +73,21 @@ def _with_headers(sheets: list[Sheet], options: Reading) -> list[Sheet]:
 
 
 def _needs_hidden(
-    reader: Reader, visible: list[Sheet], every: list[Sheet], options: Reading
+    reader: Reader, visible: list[Sheet], all_sheets: list[Sheet], options: Reading
 ) -> bool:
     """Whether the table is on a hidden sheet, behind a cover sheet for example."""
     error = _trial(reader, visible, options)
     if error is None:
         return False
-    # The visible table may only lack known headers, so the user is asked about that one.
+    # A visible sheet has data, and may only need an option to explain its headers. Ask the user for
+    # that, instead of falling back to a hidden sheet.
     if options.is_strict and isinstance(error, OptionNeeded) and any(map(_has_figures, visible)):
         return False
-    return _trial(reader, every, options) is None
+    return _trial(reader, all_sheets, options) is None
 
 
 def _trial(reader: Reader, sheets: list[Sheet], options: Reading) -> FileError | None:
-    """The error that reading these sheets raises. The scenario gets no parties from the trial."""
+    """Read the sheets without changing the scenario; return the error, or None on success."""
     summary = FileSummary(file=options.file, decimals=options.decimals)
     try:
         if not any(sheet.rows for sheet in sheets):
@@ -105,7 +106,7 @@ def _has_figures(sheet: Sheet) -> bool:
 def _read_visible(
     reader: Reader, visible: list[Sheet], hidden: list[str], options: Reading
 ) -> Content:
-    """Read a visible sheet. The summary or the refusal names the ``hidden`` ones."""
+    """Read a visible sheet, and mention the ``hidden`` ones in the summary or in the error."""
     left_out = f"hidden sheets are not read: {listed(map(quoted, hidden))}"
     advice = f"{left_out}; to read one, add an option like sheet = {inline(hidden[0])}"
     if not any(sheet.rows for sheet in visible):

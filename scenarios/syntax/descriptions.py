@@ -15,12 +15,12 @@ from scenarios.tables.settings import written
 
 
 def descriptions(cls: type) -> dict[str, str]:
-    """Name of a field or enum member -> its docstring on one line, with those of base classes.
+    """Map each field or enum member of ``cls``, inherited ones too, to its docstring on one line.
 
-    Fields without one are left out; so are all, if the source isn't installed.
+    Fields without a docstring are left out. The result is empty if the source isn't installed.
     """
     texts: dict[str, str] = {}
-    # A table that ``with_settings`` has generated takes its docstrings from its settings struct.
+    # A class that ``with_settings`` generated has no source. Use that of the struct it came from.
     if settings := getattr(cls, "SETTINGS", None):
         texts = {written(name, None)[0]: text for name, text in descriptions(settings).items()}
     for base in reversed(cls.__mro__[:-1]):

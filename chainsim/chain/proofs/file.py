@@ -1,8 +1,8 @@
-"""The format of a proof's file: JSON, with bytes in base64. Nothing in it is trusted yet.
+"""Reads and writes proof files, which are JSON with bytes in base64. ``checking.py`` verifies them.
 
-A proof shows that a transaction was executed, or that an account held an amount. It has
-checkpoints, which are a quorum's signatures of a block's results, and the Merkle paths from these
-to its receipts and entries of the state. ``checking.py`` verifies it.
+A proof shows that a transaction was executed, or that an account held an amount. It consists of
+checkpoints (a block's results, signed by a quorum), and of Merkle paths from those checkpoints to
+the transaction's receipt or the account's entry in the ledger's state.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def _any_spelling(text: str) -> str:
 
 
 _MARK: Final = re.compile(rf"{_any_spelling('format')}\s*:\s*{_any_spelling(FORMAT)}")
-"""Recognises a proof even if it was cut short or formatted again."""
+"""Matches ``"format": "chainsim-proof"``, even in a truncated or reformatted file."""
 
 
 class Segment(msgspec.Struct, frozen=True):
@@ -54,7 +54,8 @@ class StateEntry(msgspec.Struct, frozen=True):
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """The subject of a proof, so that a proof that lost a part fails instead of saying less."""
+    """States what the proof is meant to show. A proof from which evidence was removed then fails
+    verification, instead of silently proving less."""
 
     receipt: Digest | None = None
     holdings: tuple[tuple[str, str], ...] = ()
@@ -83,7 +84,7 @@ class Proof(_Head, frozen=True):
 
 
 def encoded(proof: Proof) -> bytes:
-    """The file of a proof. Raises ``Refused`` if no reader would accept its size."""
+    """Returns the content of the proof's file. Raises ``Refused`` if it exceeds ``MAX_BYTES``."""
     content = msgspec.json.encode(proof) + b"\n"
     if len(content) > MAX_BYTES:
         raise Refused(f"the proof would exceed {MAX_BYTES:,} bytes; prove one account's holdings")
@@ -109,7 +110,8 @@ def is_proof(path: Path) -> bool:
 
 
 def read_proof(path: Path) -> Proof | None:
-    """The unverified proof in a file; None if it has something else. Raises ``Refused``."""
+    """Reads a proof without verifying it; None if the file is no proof. Raises ``Refused`` if it is
+    damaged, too large or of another version."""
     content = _content(path)
     if not _calls_itself_a_proof(content):
         return None

@@ -1,9 +1,10 @@
-"""The model of the cluster's state that all liveness checks share. It makes no verdicts.
+"""A model of the cluster's state, which all liveness checks share. It gives no verdicts itself.
 
-It follows the trace to know each validator's height and view, the open requests, the active faults
-and the *live quorums*: groups of honest, running, well-connected validators that are large enough
-to decide. A *laggard* is a validator that lacks the newest block. An *entry node* relays a client's
-requests.
+It follows the run's trace to know each validator's height and view, the open requests, the active
+faults and the *live quorums*: groups of honest, running, well-connected validators that are large
+enough to decide. A *laggard* is a validator that lacks the newest block. An *entry node* relays a
+client's requests. A validator's *window* is the range of heights above its last stable checkpoint
+that it accepts messages for. Times end in ``_us``, and are microseconds since the run began.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ class ValidatorState:
         self.stable: Sequence = 0
         """The validator's last stable checkpoint, at which its window begins."""
         self.installed_us = -1
-        """When the validator last installed a state, which drops the messages beyond its window."""
+        """When the validator last installed a fetched state."""
         self.catching_up: Final = CatchingUp()
         self.epoch = self.view = self.view_us = 0
         """The validator's current or pending epoch and view, and when that change began."""
@@ -90,7 +91,8 @@ class ClusterState:
         """When each height was first executed."""
         self.last_batch: Batch | None = None
         self.empty_blocks = self.filled_us = 0
-        """The number of empty blocks at the end of the chain, and the time of the block before."""
+        """The number of empty blocks at the end of the chain, and when the last non-empty block was
+        executed."""
         self.executed_us = self.active_us = 0
         """When an honest validator last executed a block, and last took any protocol step."""
         self.wrong_clocks: Final[set[NodeId]] = set()
@@ -104,25 +106,28 @@ class ClusterState:
         self._fault_changes: dict[tuple[int, int], int] = {}
         """(fault's index, start of an activation) -> when that activation last began or ended."""
         self._idle_faults: dict[int, records.FaultChanged] = {}
-        """The start of each active fault that is ignored because it had no effect when last
-        asked."""
+        """Fault index -> its start record, for active faults that are ignored because they have had
+        no effect so far."""
         self.before_change: Final[list[Callable[[int], None]]] = []
-        """Called with the time before a wait ends or the live quorums change."""
+        """Called with the time, before any record that may end a wait or change the live
+        quorums."""
         self.before_result: Final[list[Callable[[records.Final | Refused], None]]] = []
         self.before_view_change: Final[list[Callable[[Reached], None]]] = []
         self.before_block: Final[list[Callable[[Executed], None]]] = []
         """Called for the first execution of each height."""
         self.outage_since_us: Callable[[int], int] = lambda _now_us: 0
-        """Given the present time, returns when the current outage began, or the present time if
-        there is none. Only notes read it; no verdict does."""
+        """Maps the present time to the start of the current outage, or to itself if there is none.
+        It is used only to word explanations."""
         self.sealed_us: int | None = None
-        """The end of the measured run, once the checks are given extra time after it."""
+        """When the run proper ended. It is set only while the simulation continues beyond that, to
+        give open requests time to finish for the checks."""
         self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
-        """Maps an open request to the nodes that censor it, each with the index of its fault. Only
-        explanations read it."""
+        """Maps (client, request number) to the nodes that censor that request, each with the index
+        of its fault. It is used only to word explanations."""
         self.strangers: Final[set[NodeId]] = set()
         """The new nodes that have never been validators. Their peers needn't send them blocks."""
         context.roster.on_join.append(self.strangers.add)
+        # A node *turns* when it becomes Byzantine during the run.
         context.roster.before_turn.append(self._announce)
         context.roster.on_turn.append(self.connectivity.turned)
 
@@ -149,6 +154,7 @@ class ClusterState:
         subscribe(records.FaultTouched, self._on_fault_effects)
 
     def forget(self, last: Sequence) -> None:
+        """Drop the data on heights up to ``last``, to bound the memory of a long run."""
         self.block_us = _above(self.block_us, last)
         for state in self.validators.values():
             del state.reached[: bisect_left(state.reached, (last + 1,))]
@@ -163,8 +169,8 @@ class ClusterState:
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
 
     def node_started_last(self) -> NodeId | None:
-        """The node whose first boot was at ``last_fault_us``; None if a fault changed at that
-        time."""
+        """The node whose first boot was the latest disruption (``last_fault_us``); None if the
+        latest disruption was anything else."""
         at_us = self.last_fault_us
         if at_us in self._fault_changes.values():
             return None
@@ -197,13 +203,13 @@ class ClusterState:
         """The oldest live quorum that can decide blocks in the node's view: it contains the node
         and the leader, and neither the leader nor too many others have left that view."""
         states = self.validators
-        place = states[node].epoch, states[node].view
-        both = {node, self.leader(*place)}
+        node_view = states[node].epoch, states[node].view
+        both = {node, self.leader(*node_view)}
         for quorum in self.connectivity.quorums():
             present = {
                 member
                 for member in quorum.members
-                if (states[member].epoch, states[member].view) <= place
+                if (states[member].epoch, states[member].view) <= node_view
             }
             if both <= present and len(present) >= self.connectivity.committee.quorum:
                 return quorum
@@ -226,8 +232,10 @@ class ClusterState:
                 )
 
     def behind(self, end: RunEnd) -> Iterator[tuple[NodeId, Sequence]]:
-        """Yield each running laggard with its height, unless its lag is part of normal operation.
-        Where empty blocks never end, some validator usually lacks the latest of them."""
+        """Yield (validator, height) for each running laggard at the end of the run.
+
+        If the protocol keeps making empty blocks, some validator is always slightly behind. That
+        is ignored if it lacks only empty blocks, and has not had time to fetch them."""
         for node, height, since_us in self.laggards():
             status = end.nodes.get(node)
             # The trace shows a block only once it is durable, so the node may be further.
@@ -241,10 +249,10 @@ class ClusterState:
 
     def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
         """The time at which the first honest node in ``sources`` reached ``height``, or None."""
-        steps = (self.validators[node].reached for node in sources if node in self.context.honest)
+        logs = (self.validators[node].reached for node in sources if node in self.context.honest)
         firsts = (
             reached[bisect_left(reached, (height,))]
-            for reached in steps
+            for reached in logs
             if reached and reached[-1][0] >= height
         )
         return min((at_us for _, at_us in firsts), default=None)
@@ -254,7 +262,8 @@ class ClusterState:
         return len(self.requests.entry_nodes.get(node, ())) * self.context.client_retry_us
 
     def entry_ready_us(self, client: NodeId) -> int:
-        """When an entry node of a client last took a step to catch up; it can't answer before."""
+        """When any of a client's entry nodes last made progress in catching up. The client can't
+        expect an answer before that."""
         nodes = self.connectivity.honest_entry_nodes(client)
         return max((self.validators[node].catching_up.step_us for node in nodes), default=0)
 
@@ -263,8 +272,7 @@ class ClusterState:
         return sorted(filter(self.connectivity.is_lost, self.requests.waiting_clients()))
 
     def servable(self) -> list[tuple[NodeId, int]]:
-        """Return (client, request number) of each open request, except those of
-        ``lost_clients``."""
+        """(client, request number) of each open request whose client can reach the validators."""
         lost = self.lost_clients()
         return [request for request in self.requests.all() if request[0] not in lost]
 
@@ -278,12 +286,12 @@ class ClusterState:
         reachable = set(filter(connectivity.is_reachable, running))
         members = [states[node] for node in reachable.intersection(connectivity.committee.ids)]
         view = 0 if context.protocol.rounds else max((state.view for state in members), default=0)
-        place = connectivity.committee.epoch, view
+        newest_view = connectivity.committee.epoch, view
         return (
             reachable != running
             and reachable.isdisjoint(node for node, _, _ in self.laggards())
             and all(
-                (state.epoch, state.view) == place and state.entered_us is not None
+                (state.epoch, state.view) == newest_view and state.entered_us is not None
                 for state in members
             )
         )
@@ -314,7 +322,7 @@ class ClusterState:
         state, now_us = self.validators[record.node], record.at_us
         block = record.block if type(record) is Executed else None
         if record.node in self.context.honest:
-            self._announce(now_us)  # also before the step of a laggard, which may be overdue
+            self._announce(now_us)  # even for an old block: the laggard may have taken too long
             if isinstance(record, Executed) and record.sequence > self.top:
                 self._on_block(record)
             self.executed_us = self.active_us = now_us
@@ -337,6 +345,8 @@ class ClusterState:
                 now_us - accepted_us, self.bounds.record_lag_us(record.node, accepted_us)
             )
         waiting_us = self.requests.unordered_since()
+        # The view has served its clients if this is the newest block, and no request that predates
+        # the validator's last view change is still waiting.
         served = block is not None and state.entered_us is not None and state.height == self.top
         served = served and (waiting_us is None or waiting_us > state.left_us)
         state.timeouts.executed(now_us, block.certificate.view if block else 0, time, served=served)
@@ -413,7 +423,7 @@ class ClusterState:
                 # Blocks that were not durable are lost; the replay from disk shows what is left.
                 state.height, state.height_us, state.reached = 0, record.at_us, []
             state.timeouts.restarted()
-            if record.state == "down":  # the next process can't time these blocks
+            if record.state == "down":  # a restarted process doesn't know when these were accepted
                 state.accepted.clear()
                 state.committed.clear()
                 if not self.context.conduct.remembers_votes:
@@ -460,7 +470,8 @@ class ClusterState:
                 self._idle_faults[record.index] = self.faults.pop(record.index)
 
     def _count_again(self, index: int) -> None:
-        """Stop ignoring a fault. A test can judge a run midway, before a fault takes effect."""
+        """Stop ignoring a fault that had no effect earlier. This happens if a test judged the run
+        midway, and the fault took effect only afterwards."""
         if start := self._idle_faults.pop(index, None):
             self._on_fault(start)
 

@@ -33,15 +33,15 @@ class RoundChanges(ChangeRules):
         self._accepted: dict[NodeId, Sequence] = {}
         """The highest height at which each validator accepted a proposal."""
         self._proposer: NodeId = ""
-        """The original proposer of the highest block."""
+        """The validator that built the newest block. It determines who leads the next rounds."""
         self._made_us = 0
-        """The time of the highest block, from which the next empty block is due."""
+        """The time of the newest block, from which the wait for the next empty block counts."""
         self._absent: frozenset[NodeId] = frozenset()
-        """The members that the chain passed over at their last turn as proposer."""
+        """The members whose last turn as proposer produced no block."""
         self._skippable: Final[dict[Sequence, tuple[NodeId, frozenset[NodeId]]]] = {}
-        """Height -> the values of ``_proposer`` and ``_absent`` just before it, for ``_may_skip``.
-        It holds the next height, and each earlier one at which a change of the validators was
-        pending."""
+        """Height -> (``_proposer``, ``_absent``) as they were before that height, for
+        ``_may_skip``. Entries are kept for the next height, and for heights with a pending change
+        of validators."""
         cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
@@ -69,6 +69,8 @@ class RoundChanges(ChangeRules):
         self._accepted[record.node] = max(record.sequence, self._accepted.get(record.node, 0))
 
     def objection(self, record: Reached, last: Record | None) -> Words:
+        """Explain why the round change in ``record`` was needless; "" if it was justified. ``last``
+        is the record of the event that triggered it."""
         node, height = record.node, record.sequence + 1
         left_for = self._left_for.setdefault(height, {})
         others_left = sum(id_ != node and view >= record.view for id_, view in left_for.items())
@@ -127,10 +129,11 @@ class RoundChanges(ChangeRules):
         return ""
 
     def _working_proposer(self, timer: TimerExpired, height: Sequence) -> Words:
-        """Describe a round-0 time-out that fired despite a working proposer and quorum; else "".
+        """Object to a time-out in round 0 if the proposer and a quorum were working well
+        throughout, so that the block should have been decided. Otherwise return "".
 
-        A validator's time counts from when it had the previous block. Even without loss that can be
-        late: a Byzantine proposer may have sent it another block, so that it had to catch up.
+        Every member of the quorum must have had the previous block in time. That can fail even
+        without message loss, if a Byzantine proposer sent it a different block.
         """
         cluster, bounds = self._cluster, self._cluster.bounds
         if height != cluster.top + 1 or cluster.wrong_clocks or not self._context.lossless:
@@ -138,8 +141,9 @@ class RoundChanges(ChangeRules):
         leader = self._context.protocol.leader_of(cluster.epochs.at(height), 0, self._proposer)
         for quorum in cluster.connectivity.quorums():
             members = quorum.members
+            # Go back to the time from which conditions must have been good: one time-out, the wait
+            # for an empty block, and the time that validators need to rejoin after a fault.
             since_us = timer.at_us - cluster.timeout_us(quorum, timer.at_us)
-            # A proposer that installs a state counts the empty-block interval from then.
             since_us -= self._context.conduct.empty_block_us or 0
             since_us = max(0, since_us - bounds.rejoin_us(bounds.conditions(members, since_us)))
             states = [cluster.validators[id_] for id_ in members]

@@ -1,7 +1,8 @@
-"""The audit's rules for opening an auction and for bidding; they belong to the check ``auctions``.
+"""Audits the opening of auctions and the bids in them, as part of the check ``auctions``.
 
-Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
-ledger should have refused the transaction), and updates the audit's own books if it succeeded.
+The *audit* replays each transaction on its own independent books, to verify the ledger. Each
+function in ``RULES`` handles one transaction type. It yields *objections* (reasons why the ledger
+should have refused the transaction), and updates the books if the ledger accepted it.
 
 A competitive bid quotes a price or a rate. A *non-competitive* bid (``ncb``) quotes neither, is
 placed by an investor's custodian, and is limited in size. A sealed bid is first committed to as a
@@ -62,8 +63,8 @@ def _open(step: AuditStep, body: AuctionOpen) -> Objections:
         quote, kind = terms.term(series, "bids"), terms.term(series, "coupon_type")
         # Bids quote a rate if they are yields, or if they set a coupon rate that is still open.
         by_rate = quote == "yield" or (quote, kind, series.coupon_e4) == ("coupon", "fixed", 0)
-        # ``skipped`` counts the upcoming coupons that buyers miss; ``cum`` names the first they
-        # get.
+        # ``skipped`` is the number of upcoming coupons that buyers won't get, and ``cum``
+        # identifies the first coupon that they will get.
         skipped, cum = terms.forgone(series, due, books.closed), books.cum(series, due)
         pricer = terms.Pricer(series, due, skipped, books.rules.exact_simple_yields)
         books.auctions[body.id] = Auction(
@@ -76,6 +77,7 @@ def _has_closed(books: Books, auction: Auction) -> bool:
 
 
 def _in_time(books: Books, auction: Auction, *, sealed: bool) -> Objections:
+    """Object to a bid that is late, or that is sealed in an open auction or vice versa."""
     if auction.security.terms.sealed != sealed:
         yield Objection(AUCTIONS, "bids must be {}", "open" if sealed else "sealed")
     if books.today != auction.day or _has_closed(books, auction):

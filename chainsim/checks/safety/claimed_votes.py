@@ -1,10 +1,11 @@
-"""Stores the votes that nodes claim to have cast, so that the check ``claims`` can count them.
+"""Remembers which nodes voted for what, so that a check can verify that a quorum really existed.
 
-A *claim* is a key and a value that a user's protocol states for the checks. A node claims its vote,
-such as ``vote/4 = "a"``. Another claim, with the rule ``backed`` or ``covers``, then says that a
-quorum voted for that value, or for at least that value. ``ClaimedVotes.backers`` finds who did.
+The checks can't read the messages of a user's own protocol, so its nodes report facts as *claims*,
+each a key and a value. A node that votes claims, say, ``vote/4 = "a"``. A node that decides claims
+that a quorum voted for "a" under that key, and ``ClaimedVotes.backers`` finds who really did.
 
-Memory is bounded, so old votes are evicted. A claim whose votes may be gone always passes.
+Memory is bounded, so old votes are evicted. If a key's votes may be gone, every possible voter is
+counted, which avoids false alarms.
 """
 
 from __future__ import annotations
@@ -23,10 +24,10 @@ FILTER_SIZE: Final = 1 << 23
 
 
 class ClaimedVotes:
-    """The latest ``limit`` votes of honest nodes. A vote stays cast if its node loses the disk."""
+    """The latest ``limit`` votes of honest nodes. A vote counts even if its node forgets it."""
 
     def __init__(self, limit: int) -> None:
-        self._free = limit
+        self._free = limit  # the number of votes for which there is still room
         self._votes: Final[OrderedDict[str, list[Claimed]]] = OrderedDict()
         self._evicted = bytearray()
         """A flag for each checksum of an evicted key; empty until the first eviction."""
@@ -56,10 +57,10 @@ class ClaimedVotes:
         observed: Collection[NodeId],
         matches: Callable[[Claimed], bool],
     ) -> list[NodeId]:
-        """The members among a claim's signers (``claim.by``, or all) that may have cast a vote for
-        which ``matches`` is true.
+        """The committee members that may have cast a vote for which ``matches`` is true.
 
-        Only the votes of the ``observed`` nodes are known, so all other members count.
+        If the claim lists its voters in ``claim.by``, only those are considered. Only the votes of
+        the ``observed`` nodes are known, so every other member is assumed to have voted.
         """
         signers = [node for node in committee.ids if claim.by is None or node in claim.by]
         if self.may_lack(claim.key):

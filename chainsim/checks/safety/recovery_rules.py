@@ -4,8 +4,9 @@ A validator writes what it signs to its *vote log* on disk. With the log intact,
 votes and its progress (PBFT rule 23, QBFT rules 12 and 13). If the log is lost (*amnesia*), it may
 vote again only under a new key (PBFT rule 25). ``profiles.py`` selects the class for a protocol.
 
-Forgotten votes rarely fork the chain. So these rules judge the state after each boot, and the first
-message that shows a loss, such as a STATUS heartbeat with an earlier view.
+A forgotten vote rarely leads to a fork, so waiting for one would miss most such bugs. These rules
+instead check the state after each boot, and every message that can reveal a loss, such as a STATUS
+heartbeat with an earlier view. Rule numbers refer to each protocol's README.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ class RecoveryRules(Rules):
     def signed(self, record: Signed) -> None:
         """Check the first signing of a vote by a validator against the rules for restarts."""
         node = record.node
-        # A lost disk takes a validator out of ``honest``, although it runs no Byzantine behaviour.
+        # A validator that lost its disk is no longer in ``honest``, but is not Byzantine either.
         is_amnesiac = node not in self._context.honest and node not in self._byzantine
         if is_amnesiac and self._key(node, record.epoch) in self._lost.get(node, ()):
             what = Text("signed {} with a key whose vote log was damaged or ", one(record.type))
@@ -70,7 +71,8 @@ class RecoveryRules(Rules):
         self._voted_in[node].add(record.epoch)
 
     def forget_votes(self, node: NodeId) -> None:
-        """Let a validator start again in round 0, because it keeps no votes (QBFT rule 19)."""
+        """Called for a validator that stores no votes, and so may restart in round 0 (QBFT rule
+        19). Only subclasses have anything to forget."""
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.kind == "byzantine":
@@ -83,6 +85,8 @@ class RecoveryRules(Rules):
         self._lost[node] = {self._key(node, epoch) for epoch in self._voted_in[node]} - {None}
 
     def _key(self, node: NodeId, epoch: int) -> bytes | None:
+        """A validator's public key in an epoch; None if it is no member, or the epoch is
+        unknown."""
         committee = self._epochs.of(epoch)
         return (
             committee.public_key(node) if committee.epoch == epoch and node in committee else None
@@ -100,8 +104,8 @@ class DurableState(RecoveryRules):
         self._halted: Final[set[NodeId]] = set()
         """Validators that have durably stopped voting."""
         self._diverged: Final[set[NodeId]] = set()
-        """The halted validators that found their own state wrong, and so go back to the state of a
-        quorum (PBFT rule 11)."""
+        """The validators that stopped voting because their state differed from a quorum's. They
+        adopt that quorum's state, so their height may go down (PBFT rule 11)."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -120,11 +124,11 @@ class DurableState(RecoveryRules):
         self._stable[record.node] = record
 
     def _on_process(self, record: NodeChanged) -> None:
-        """At a crash, note that the node must recover at least its earlier stable checkpoint."""
+        """At a crash, record that the node must recover at least its last stable checkpoint."""
         stable = self._stable.pop(record.node, None) if record.state == "down" else None
         if stable is not None and stable.at_us < record.at_us:
-            epoch, known, executed = self._progress.get(record.node, (0, 0, 0))
-            self._progress[record.node] = epoch, known, max(executed, stable.sequence)
+            epoch, checkpoint, executed = self._progress.get(record.node, (0, 0, 0))
+            self._progress[record.node] = epoch, checkpoint, max(executed, stable.sequence)
 
     def _on_progress(self, record: Sent) -> None:
         """Report a STATUS with a lower epoch, checkpoint or height than its sender had before."""
@@ -132,7 +136,8 @@ class DurableState(RecoveryRules):
         if node not in self._context.honest or node in self._damaged:
             return
         now = (status.epoch, status.stable, status.executed)
-        before, self._progress[node] = self._progress.get(node, now), now
+        before = self._progress.get(node, now)
+        self._progress[node] = now
         for what, old, new in zip(("epoch", "checkpoint", "height"), before, now, strict=True):
             if new < old and not (what == "height" and node in self._diverged):
                 text = Text("fell back from {} {} to {}", what, old, new)
@@ -146,8 +151,8 @@ class DurableState(RecoveryRules):
             self._diverged.add(record.node)
 
     def _on_recovery(self, record: Recovered) -> None:
-        """Report a replica that forgot its halt, or disagrees with its own ledger on whether the
-        validator set is about to change."""
+        """After a restart, report a replica that forgot that it had halted, or that disagrees with
+        its own ledger on whether the validator set is about to change."""
         if record.node not in self._context.honest or record.halted:
             return
         # The replica and its ledger can't be compared if the replica knows a newer checkpoint, or
@@ -181,12 +186,14 @@ class DurableRounds(DurableState):
         self._latest: Final[dict[NodeId, tuple[_Round, set[str]]]] = {}
         """Each honest validator's highest round, with the message types that it signed there."""
         self._decided: Final[dict[NodeId, Sequence]] = defaultdict(int)
-        """The highest block that each validator ever executed. If it loses that block, it need not
-        remember its votes for it: it signs nothing there again (QBFT rule 13)."""
+        """The highest block that each validator ever executed. It never signs anything for that
+        height again, so it need not remember those votes, even if it loses the block (QBFT rule
+        13)."""
         self._accepted: Final[dict[NodeId, tuple[Sequence, View, Digest]]] = {}
+        """The (height, view, digest) of the last proposal that each validator accepted."""
         self._held: Final[set[tuple[NodeId, str, _Round]]] = set()
-        """The messages that a subclassed replica signed in order but held back; they may leave
-        late."""
+        """Votes that a user's subclass of the replica signed in the right round but held back.
+        Sending one later is no return to an earlier round."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -224,8 +231,7 @@ class DurableRounds(DurableState):
             self._check.fail_at(record, what, "past-round")
 
     def _is_bound(self, node: NodeId) -> bool:
-        """Whether a validator has signed something that it must remember. It was honest then, but
-        may have lost its disk or turned Byzantine since."""
+        """Whether a validator has signed something that it must remember, and is still honest."""
         return node in self._latest and node in self._context.honest
 
     def _on_accepted(self, record: Reached) -> None:
@@ -234,8 +240,8 @@ class DurableRounds(DurableState):
         _, height, view = self._latest[record.node][0]
         now = (record.sequence, record.view, record.digest)
         before, self._accepted[record.node] = self._accepted.get(record.node, now), now
-        is_second = before[:2] == now[:2] and before != now
-        if record.sequence == height and (record.view < view or is_second):
+        is_second_proposal = before[:2] == now[:2] and before != now
+        if record.sequence == height and (record.view < view or is_second_proposal):
             what = "accepted a proposal in view {}, which it had left or voted in"
             self._check.fail_at(record, Text(what, record.view), "past-round")
 

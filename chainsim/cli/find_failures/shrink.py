@@ -82,7 +82,8 @@ def command(
             keep_regression(Terminal(), small.described(), small.check, origin)
         before = len(scenario.faults), len(scenario.validators)
         _show(small, target, before, as_json=as_json)
-        # Only an external protocol has a flag. For it, also save a run, to show its timeline.
+        # ``flag`` is the option that selects a user's own protocol; built-in ones have none. For
+        # such a protocol, also save a run, so that the user can replay its timeline.
         if flag(scenario.consensus.protocol):
             out = RUNS if run.endswith(".toml") else source.parent
             with suppress(Abandoned):
@@ -95,7 +96,7 @@ def _detail(small: Shrunk) -> str:
     """The description of the violation in the shrunk scenario."""
     from chainsim.explore.shrink.listing import as_told
 
-    failure = next(found for found in small.outcome.found if found.check == small.check)
+    failure = next(violation for violation in small.outcome.found if violation.check == small.check)
     return as_told(failure, small.scenario).detail
 
 

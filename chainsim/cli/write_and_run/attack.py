@@ -1,7 +1,8 @@
 """``chainsim attack``: shows what a group of validators could do to a market.
 
-For each *goal*, such as halting the ledger, the group's attack is tried in a run, the
-*demonstration*. The *sheet* is the HTML page of results. ``chainsim.api.attack`` does the work.
+For each *goal*, such as halting the ledger, the group's attack is tried in a simulated run (its
+``demonstration``). The results go to the terminal and to an HTML page, which the output calls the
+*sheet*. ``chainsim.api.attack`` does the work.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ def command(
         _list_groups(loaded, scenario, as_json=as_json)
         return ExitCode.OK
     options.refuse_unwritable_folder(out)
-    job = AttackJob(loaded, who, out, lambda more: loading.load(scenario, (*overrides, more)))
+    job = AttackJob(loaded, who, out, lambda extra: loading.load(scenario, (*overrides, extra)))
     if warning := job.long_run_warning():
         output.note(f"warning: {scenario}: {warning}")
     on_fallback = None if jobs else output.note
@@ -104,7 +105,8 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
 
 
 def _show(wording: AttackWording, page: Path) -> None:
-    """Prints the answers, the remedy and, if the screen has room, the method."""
+    """Prints a table of the goals and whether the group reaches them, and the suggested remedy. The
+    notes on method and assumptions follow only if they fit on the screen."""
     from rich.console import Group
     from rich.table import Column, Table
     from rich.text import Text
@@ -142,7 +144,7 @@ def _show(wording: AttackWording, page: Path) -> None:
         lines = console.render_lines(Group(*parts, *settings))
         return not console.is_terminal or len(lines) < console.height
 
-    # The headline must stay on a small screen; the sheet has the whole text.
+    # On a small screen, cut each explanation to one line, so that the headline doesn't scroll away.
     if not fits(answers, closing):
         for cell in table.columns[-1].cells:
             assert isinstance(cell, Text)

@@ -35,7 +35,8 @@ _SYNTAX: Final = (
 
 
 def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
-    """The overrides that keep an open-ended market going while a user watches it."""
+    """Adds overrides that lengthen the scenario to 45 minutes, so that a user has time to try
+    things in the dashboard. Adds none without a terminal, or if the user has set the duration."""
     from chainsim.dashboard.drawing import terminal
 
     if not terminal.usable() or any(parse_setting(text).field == "duration" for text in overrides):
@@ -45,7 +46,8 @@ def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def sizes_of(text: str) -> list[str]:
-    """The numbers of ``--validators``. Raises ``Refused``."""
+    """Splits the value of ``--validators``, such as "4,7,10". Raises ``Refused`` if it is
+    invalid."""
     sizes = [size.strip() for size in text.split(",")]
     if not set(sizes) <= {str(size + 1) for size in range(MAX_VALIDATORS)}:
         raise Refused(
@@ -56,7 +58,8 @@ def sizes_of(text: str) -> list[str]:
 
 
 def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
-    """Raises ``Refused`` if the shell seems to have split a fault's fields off as arguments."""
+    """Raises ``Refused`` for a fault without quotes, as in ``--fault crash v1``. The shell splits
+    that, so ``v1`` arrives among the ``arguments``, where it would be taken for a scenario."""
     strays = [word for word in arguments if word not in shipped() and not os.path.lexists(word)]
     kinds = [line for line in faults if line in EXAMPLES]
     if strays and kinds:
@@ -70,10 +73,10 @@ def with_options(
     """Inserts ``--validators`` and ``--fault`` among the overrides.
 
     They come after the last ``--set`` that replaces the validators, the faults or the start date,
-    so they add to its result. Any later ``--set`` can change what they added.
+    so that they build on its result. A later ``--set`` can then still change what they added.
     """
     added = [f"{FAULT}={line}" for line in faults]
-    if len(sizes) == 1:
+    if len(sizes) == 1:  # for several sizes, the caller makes one run each
         added.insert(0, f"{VALIDATORS}={sizes[0]}")
     place = 0
     for index, override in enumerate(overrides):

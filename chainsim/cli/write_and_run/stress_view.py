@@ -1,8 +1,11 @@
 """Prints the findings of ``chainsim stress`` and its worst targets, on one screen.
 
-A *target* is a city or party that the test takes down, at several *starts*. A *hold-up* is the most
-value that waits at one moment because of an outage. A *remedy* is a changed setting that is
-compared with the first one. A ``Wording`` has the sentences on one section of the results.
+A stress test takes down one *target* (a city or a party) at a time, and repeats each outage with
+several start times. The *hold-up* of an outage is the largest value that waits to settle at any one
+moment. The user may also test *remedies*: changed settings that are compared with the original.
+
+The results have a section for each asset, and a ``Wording`` supplies its sentences. Only the first
+is shown in full.
 """
 
 from __future__ import annotations
@@ -39,7 +42,8 @@ def show_findings(
     command: Callable[[RunRow], str | None],
     gaps: Sequence[str],
 ) -> None:
-    """Print the findings. ``command`` gives the command line that repeats a run."""
+    """Print the findings. ``command`` returns the command line that repeats a run, and ``gaps``
+    are warnings about the outages that the test left out."""
     findings = analysis.findings
     first, *others = wordings(analysis)
     if findings.remedies:
@@ -50,7 +54,7 @@ def show_findings(
         console.print(f"{preamble.without_outage(findings, first.money)}\n")
     for statement in statements(first):
         head = f"{statement.heading}: {statement.amount}."
-        # After the verdicts on remedies, the screen has no room for the reasons.
+        # The verdicts on remedies fill much of the screen, so reasons for outages are left out.
         reason = "" if findings.remedies and statement.outage else statement.reason
         words = " ".join(filter(None, (statement.label, reason)))
         console.print(
@@ -73,7 +77,7 @@ def show_findings(
 
 
 def show_provisional(analysis: Analysis, page: Path) -> None:
-    """Print the worst targets by their quick estimates, on standard error, before full runs."""
+    """Print a ranking from quick estimates to standard error, while the full runs are pending."""
     output.note(f"A provisional page is {page}")
     first = wordings(analysis)[0]
     if not first.section.worst:
@@ -95,9 +99,9 @@ def show_provisional(analysis: Analysis, page: Path) -> None:
 
 
 def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
-    """Print for each remedy whether it does better than the first setting."""
+    """Print for each remedy whether it does better than the original setting."""
     reference, *remedies = analysis.findings.remedies
-    is_brief = len(remedies) > 1  # only the page has room for the figures of several settings
+    is_brief = len(remedies) > 1  # the figures of several remedies fit only on the HTML page
     for remedy in remedies:
         hold_up, failure = wording.worst_cases(remedy)
         worst = f"the largest hold-up is then {hold_up}, and the largest failure {failure}"
@@ -124,7 +128,7 @@ def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> Non
         columns.append(("average wait", *(line.wait for line in lines)))
     if grid.shows_failures:
         columns.append(("largest failure", *(line.failure.number for line in lines)))
-    # The first heading has the unit of all amounts, so it is never cut.
+    # Shorten the targets' names to fit, but never their heading, which states the amounts' unit.
     room = console.width - sum(width_of(column) + 1 for column in columns)
     console.print(
         table_of([*shortened([names], max(room, len(names[0]), 12)), *columns], left=(0, 1))

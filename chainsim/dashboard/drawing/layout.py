@@ -1,4 +1,6 @@
-"""Places the panels of the dashboard's market and consensus views; ``grid`` has the opening view.
+"""Places the panels of the terminal dashboard's *market* view and *consensus* view.
+
+The view with which the dashboard opens is laid out by ``grid``. A ``Scene`` is the data to show.
 
 The consensus view has one column up to a width of 109 cells, two up to 169, and three beyond. The
 table of votes spans the top of the first two columns. The market view has one column; from 160
@@ -25,16 +27,16 @@ from chainsim.dashboard.panels.votes import table_rows, votes
 SMALLEST: Final = (40, 10)
 """Minimum usable terminal size: (columns, rows)."""
 TWO_COLUMNS: Final = 110
-"""On a narrower screen, the key ``[`` shows the panel of blocks in place of the events."""
+"""The terminal width from which the consensus view has two columns."""
 THREE_COLUMNS: Final = 170
 BOTH_VIEWS: Final = 160
 """From this width on, the market view also shows the consensus panels."""
 MIN_TABLE_ROWS: Final = 14
-"""The height that the table of votes may take even if that is over half of the screen."""
+"""The table of votes may take half of the screen, or this many rows if that is more."""
 TALL: Final = 30
-"""From this many rows for panels on, the blocks stand in the wider of two columns."""
+"""With this many rows, the panel of blocks moves to the wider column, and extra tables appear."""
 MIN_PANEL_ROWS: Final = 12
-"""The rows that the notes leave for the panels, unless that leaves them fewer than three."""
+"""The rows reserved for panels, however long the notes are. Notes may still take three rows."""
 GROWS: Final = 0
 """The preferred height of a panel that takes all rows that the others leave."""
 
@@ -62,12 +64,13 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     """
     if overlay:
         return [Place(overlay, 0, lines.start, width, len(lines))]
-    panel_rows = MIN_PANEL_ROWS + 2 * bool(scene.fork)
+    panel_rows = MIN_PANEL_ROWS + (2 if scene.fork else 0)
     rows = notes(scene, width, max(len(lines) - panel_rows, min(3, len(lines) - 3)))
     places = [Place("notes", 0, lines.start, width, len(rows), tuple(rows))] if rows else []
     places += _panels(width, lines[len(rows) :], scene)
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
-        # The user asks for events, so they take the place of the activity or of the tallest list.
+        # The user is filtering or scrolling the event log, but it has no panel. So it replaces the
+        # panel "activity", or else the tallest list.
         activity = (place for place in places if place.panel == "activity")
         # Lists are the panels that have not been drawn yet, and so have no `rows`.
         given_up = next(activity, max(places, key=lambda place: (place.rows is None, place.height)))
@@ -142,7 +145,7 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
 
 
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The tables of all issued tokens (the programme) and of their holders, on a tall screen."""
+    """The panels that list the issued securities and their holders; none on a short screen."""
     if rows < TALL or not scene.info.has_series:
         return []
     below = len(limits(scene, width)) + len(licences(scene, width))
@@ -152,9 +155,10 @@ def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
 
 
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The panels of the market view. The list of what is due grows while items wait."""
-    # The panel "due" must show all overdue items. It leaves only three rows for the selected party,
-    # on which the keys act.
+    """The panels of the market view. The panel "due" lists the settlements that are due, and gets
+    taller while some of them are held up."""
+    # "due" must show all overdue items, but leaves three rows for the selected party, because the
+    # user's keys act on that party.
     needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 3))
     wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
     activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
@@ -177,8 +181,7 @@ def _branches(scene: Scene) -> list[PanelSize]:
 
 
 def _chain(rows: int) -> PanelSize:
-    """The panel of blocks. It gets half of the rows below the votes; the event log gets the
-    rest."""
+    """The size of the panel of blocks: about half of the rows below the table of votes."""
     return "chain", max(4, (rows - 16) // 2), 4
 
 
@@ -195,7 +198,8 @@ def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
 
 
 def _folded_checks(scene: Scene) -> PanelSize:
-    """One row for all passing checks, and four for each violated one."""
+    """The size of the compact panel of checks: one row for all that pass, four for each
+    violated."""
     return "properties", 2 + 4 * sum(bool(check.breaches) for check in scene.properties), 2
 
 
@@ -204,7 +208,7 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
     n = len(scene.info.nodes)
     if scene.fork and rows <= 24:  # the balances in dispute matter more than the events
         return _branches(scene)
-    # One column has no room for both, so the blocks replace the events while one is selected.
+    # One column has no room for both blocks and events, so blocks show only while one is selected.
     sizes = [*_branches(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
     if rows > 24:
         sizes[-1:-1] = [("money", 9, 4)]
@@ -239,5 +243,5 @@ def _middle(scene: Scene) -> list[PanelSize]:
 
 def _far_right(scene: Scene) -> list[PanelSize]:
     """The third of three columns."""
-    listed = ("properties", 1 + max(3, len(scene.properties)), 4)
-    return [_folded_checks(scene) if scene.info.has_market else listed, ("money", GROWS, 10)]
+    all_checks = ("properties", 1 + max(3, len(scene.properties)), 4)
+    return [_folded_checks(scene) if scene.info.has_market else all_checks, ("money", GROWS, 10)]

@@ -1,8 +1,8 @@
 """Collects the states of each validator over time, for the dashboard.
 
-A *stretch* is a time in which a node has one state, such as down or catching up; its *mark* holds
-that state. A validator's lane (timeline), its status row and the network's health all follow from
-the same stretches, and so can't contradict each other.
+A ``Stretch`` is a time interval in which a node has one state, such as down or catching up. Its
+``Mark`` holds that state and its cause. The dashboard draws a validator's timeline (*lane*), its
+status row and the network's health from the same stretches, so they can't contradict each other.
 """
 
 from __future__ import annotations
@@ -42,18 +42,21 @@ NodeStretch = tuple[NodeId, Stretch]
 def stretches_of(
     log: LaneLog, voters: Voters, probe: Probe, faults: Sequence[Fault], fork: Fork | None
 ) -> dict[NodeId, list[Stretch]]:
-    """Maps each node to its stretches, which may overlap. It includes members of the validator set
-    that run no node."""
+    """Maps each node to its stretches, which may overlap. Members of the validator set for which no
+    node runs are included.
+
+    ``log`` has the events so far, ``voters`` the validator sets and their absent members, and
+    ``probe`` the nodes' present state."""
     stretches = {node.id: list(log.conditions(node.id)) for node in probe.nodes}
     # If two stretches have the same state, the later one in the list supplies the label.
-    further = [*_under_faults(log.history, probe, faults), *_absences(voters)]
-    further += _outside(voters, list(stretches))
+    derived = [*_under_faults(log.history, probe, faults), *_absences(voters)]
+    derived += _outside(voters, list(stretches))
     if fork:
-        for place, branch in enumerate(fork.branches):
-            mark = Mark(LaneState.BRANCH, side=place)
+        for index, branch in enumerate(fork.branches):
+            mark = Mark(LaneState.BRANCH, side=index)
             for node in branch.validators:
-                further.append((node, Stretch(log.reached_us(node, fork.height), NEVER_US, mark)))
-    for node, stretch in further:
+                derived.append((node, Stretch(log.reached_us(node, fork.height), NEVER_US, mark)))
+    for node, stretch in derived:
         stretches.setdefault(node, []).append(stretch)
     return stretches
 
@@ -61,8 +64,8 @@ def stretches_of(
 def _absences(voters: Voters) -> Iterator[NodeStretch]:
     """Yields the times in which members took no part."""
     for absence in voters.absences:
-        # Being down from time 0 is the wait for the first boot, which is no failure. If the node
-        # really crashed at time 0, `log.conditions` has that stretch.
+        # Every node is down from time 0 until its first boot, which should not show as a failure.
+        # A real crash at time 0 is not lost by this, because `log.conditions` reports it too.
         if absence.why is Inability.DOWN and not absence.from_us and absence.until_us:
             continue
         mark = Mark(ABSENT_STATES.get(absence.why, LaneState.CANNOT_VOTE), absence.why)
@@ -97,7 +100,7 @@ def _under_faults(history: History, probe: Probe, faults: Sequence[Fault]) -> It
             if line.kind == "diverge" and nodes[node].diverged:
                 yield node, Stretch(line.from_us, NEVER_US, mark)
             elif line.kind not in (*ABSENCES, *EVENTS):
-                # Most faults stay at the old site when their node moves to the standby.
+                # A node may move to its standby site. Most faults then no longer affect it.
                 follows = fault.hits_both_sites or state is LaneState.CHEATS
                 for from_us, until_us in history.at_site(line, node, hits_both=follows):
                     yield node, Stretch(from_us, until_us, mark)

@@ -28,8 +28,9 @@ from nodes.validator import Validator
 def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
     """Collects the final state of nodes, ledgers and clients for the checks.
 
-    Errors that the fault ``diverge`` injected into a ledger are corrected. The nodes in
-    ``left_out`` are on another branch of a fork than the run's chain.
+    The fault ``diverge`` corrupts a ledger on purpose. Its changes are undone in the result, so
+    that the checks don't report them. After a fork, ``left_out`` names the nodes on the other
+    branches; the full ledger entries are not taken from those.
     """
     running = {
         host.id: node
@@ -70,7 +71,7 @@ def _correct(entries: dict[Key, object], corrections: Mapping[Key, object]) -> N
 def _ledgers(
     running: Mapping[NodeId, Validator], corrections: Mapping[NodeId, Mapping[Key, object]]
 ) -> dict[NodeId, LedgerStatus]:
-    """The status of each ledger; equal ones are one object, as they may be large."""
+    """The status of each ledger. Equal statuses share one object, to save memory."""
     statuses: dict[NodeId, LedgerStatus] = {}
     for id_, node in running.items():
         status = ledger_status(node)
@@ -132,8 +133,10 @@ def ledger_status(validator: Validator) -> LedgerStatus:
 def agreed_balance(
     end: RunEnd, chain: Sequence[Block], opening: Mapping[BalanceKey, int]
 ) -> Callable[[str, str, str], int]:
-    """Returns a function that looks up a balance after the last block of ``chain``. If the
-    validators that have this block are down, the postings of the missing blocks are added."""
+    """Returns a function from (account, asset, partition) to the balance at the end of ``chain``.
+
+    It starts from the most advanced ledger. The validators that executed the last blocks may be
+    down, so the postings of any blocks that this ledger lacks are added."""
     ledgers = (*end.ledgers.values(), LedgerStatus(height=0, balances=opening))
     furthest = max(ledgers, key=lambda ledger: ledger.height)
 

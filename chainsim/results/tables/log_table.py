@@ -88,6 +88,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
         if plan := request_row.plan:
             sent.setdefault((plan.workload, plan.row), []).append(request_row)
     refusals = Refusals(scenario, ())
+    # A request's digest -> (height, position in the block, result code, detail).
     receipts: dict[bytes, tuple[int, int, str, str]] = {}
     for block in chain:
         executed = zip(block.batch.requests, block.receipts, strict=False)
@@ -130,7 +131,7 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
         )
 
     rows = settled = delayed = 0
-    longest: list[tuple[int, int, LogLine]] = []
+    longest_delays: list[tuple[int, int, LogLine]] = []  # a heap of (delay, -row number, line)
     unsettled: list[LogDelay] = []
     dates = set[str]()
     for rows, line in enumerate((entry for entry in lines if entry.outcome != "skipped"), 1):
@@ -139,13 +140,13 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
         if line.delay_us is not None:
             # A row counts as delayed after more than a minute on the log's clock.
             delayed += line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us
-            push = heapq.heappush if len(longest) < MAX_NAMED else heapq.heappushpop
-            push(longest, (line.delay_us, -rows, line))
+            push = heapq.heappush if len(longest_delays) < MAX_NAMED else heapq.heappushpop
+            push(longest_delays, (line.delay_us, -rows, line))
         elif line.outcome != "settled" and len(unsettled) < MAX_NAMED:
             unsettled.append(named(line))
     if not rows:
         return None
-    worst = tuple(named(line) for _, _, line in sorted(longest, reverse=True))
+    worst = tuple(named(line) for _, _, line in sorted(longest_delays, reverse=True))
     return LogDelays(
         rows=rows,
         settled=settled,
@@ -157,6 +158,7 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
 
 
 def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
+    """The line for a row as the log states it, with the outcome "skipped"."""
     cash, face = (parse_amount(text) if text else None for text in (row.amount, row.quantity))
     return LogLine(
         workload,
@@ -195,28 +197,29 @@ def _with_outcome(
     line: LogLine,
     steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],
-    batch: Movement,
+    movement: Movement,
     refusals: Refusals,
 ) -> LogLine:
-    """Complete a log row from its row of the table of settlements, and from its receipts."""
+    """Complete a log row with its outcome. ``steps`` are the transactions planned for the row, and
+    ``movement`` is its entry in the table of settlements."""
     height = position = None
-    for order in steps:
-        if order.digest not in receipts:
-            if order.refused_us is not None:
+    for step in steps:
+        if step.digest not in receipts:
+            if step.refused_us is not None:
                 return replace(line, outcome="refused", reason="the client gave it up")
             return replace(line, outcome="waiting", reason="not in a block")
-        height, position, code, detail = receipts[order.digest]
-        if code != OK and order.plan:
-            reason = ": ".join(filter(None, (code, refusals.readable(detail, order.plan))))
+        height, position, code, detail = receipts[step.digest]
+        if code != OK and step.plan:
+            reason = ": ".join(filter(None, (code, refusals.readable(detail, step.plan))))
             return replace(line, outcome="refused", reason=reason, height=height, position=position)
-    outcome, reason = "failed" if batch.settled_us is None else "settled", batch.reason
-    if batch.ended_us is None:
+    outcome, reason = "failed" if movement.settled_us is None else "settled", movement.reason
+    if movement.ended_us is None:
         outcome, reason = "waiting", "in the ledger's queue"
     return replace(
         line,
         outcome=outcome,
         reason=reason,
-        settled_us=batch.settled_us,
+        settled_us=movement.settled_us,
         height=height,
         position=position,
     )

@@ -1,8 +1,10 @@
-"""The notable transactions of a run, grouped as its summary stores them.
+"""The notable transactions of a run, as its summary stores them. Similar ones form one ``Act``.
 
-They are *rulings* (orders of an authority, such as a freeze), *refusals* by the ledger, and *moves*
-(an investor's change of custodian). A *limit on holders* restricts who may hold how much of a
-series.
+They are *rulings* (orders of an authority, such as a freeze), *refusals* by the ledger, *moves* (an
+investor changes custodian) and *lapses* (an allotment that is cancelled by a limit on holders).
+
+A *limit on holders* restricts who may hold how much of a *series* (a bond or other security), for
+example by capping foreign ownership.
 """
 
 from __future__ import annotations
@@ -18,11 +20,12 @@ from nodes.ledger.values.codes import E_DUP, E_NONCE
 RULINGS: Final = {
     name: tx.BODIES[name].EVENT or tx.NOUNS[name] for name in sorted(tx.types_with("ruling"))
 }
-"""The types of transaction whose success is an event of the run, each with its label."""
+"""The transaction type of each ruling -> the label under which a run's events list it."""
 
 
 def is_refusal(code: str) -> bool:
-    """Whether a code refuses business. Workloads repeat steps to be safe, which doesn't count."""
+    """Whether a result code is a real refusal. The codes for duplicates don't count, because
+    generated workloads send some transactions twice on purpose."""
     return code.startswith("E_") and code not in (E_DUP, E_NONCE)
 
 
@@ -35,10 +38,11 @@ class AssetTotal(msgspec.Struct, frozen=True):
 
 
 class Act(msgspec.Struct, frozen=True, kw_only=True):
-    """``count`` alike transactions of the agreed chain. A party is empty unless they share it."""
+    """A group of ``count`` similar transactions in the chain. A field that names a party is empty
+    unless all of them have the same party."""
 
     kind: Literal["ruling", "refusal", "move", "lapse"]
-    """A lapse is that of an allotment at a limit on holders; its ``subject`` is the buyer."""
+    """For a lapse, ``subject`` is the buyer whose allotment was cancelled."""
     type: str
     code: str
     count: int = 1
@@ -46,8 +50,9 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     """When the first one was executed; None if that is unknown."""
     last_us: int | None = None
     verb: str = ""
+    """The scenario's action that sent them, such as ``pay``, if any."""
     limit: str = ""
-    """The limit at which the ledger refused them, if their code doesn't say which."""
+    """The limit that caused a refusal, if ``code`` doesn't identify it."""
     sender: str = ""
     subject: str = ""
     """The account or party that a ruling is aimed at, the investor who moved, or the buyer whom
@@ -55,13 +60,13 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     custodian: str = ""
     """The custodian to which the investor moved."""
     amounts: tuple[AssetTotal, ...] = ()
-    """The totals that moved or were seized, that the freezes state, or that a limit stopped."""
+    """For each asset, the total that was moved, seized, frozen or blocked by a limit."""
     series: str | msgspec.UnsetType = msgspec.UNSET
-    """Set if the acts halt or resume a series, report its stock, change its limits on holders, or
-    meet one of them."""
+    """The series that the transactions halted or resumed, whose stock they reported, whose limits
+    on holders they changed, or whose limit blocked them."""
     detail: str | msgspec.UnsetType = msgspec.UNSET
-    """With ``series``, of the first act: the stock, the new limits, or the limit and the amount
-    that fits."""
+    """Details of the first transaction, if ``series`` is set: the reported stock, the new limits,
+    or the limit that blocked it together with the amount that would have been allowed."""
     limit_value: Decimal | msgspec.UnsetType = msgspec.UNSET
-    """The percentage or number of investors that stopped the first act. Unset for a holding
-    period, and up to release 0.16.0."""
+    """The value of the limit that blocked the first transaction: a percentage, or a number of
+    investors. Unset if the limit is a holding period, and in summaries up to release 0.16.0."""

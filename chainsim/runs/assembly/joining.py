@@ -1,9 +1,11 @@
-"""Starts the client or node of a party that joins during a run, when its first step is due.
+"""Starts the client or node of a party that joins the network in the middle of a run.
 
-Parties join through *verbs*, actions such as ``onboard`` (a new party) or ``admit`` (a new
-validator). A verb comes from the scenario file, or is *typed* by a user during the run. Both kinds
-take this path, and nothing at the start of a run mentions a newcomer. So a run with a typed verb
-has the same trace as a replay of its saved scenario.
+A party joins through a *verb*, an action such as ``onboard`` (a new party) or ``admit`` (a new
+validator). The dispatcher sends the verb's transactions (*steps*) at their planned times, and the
+newcomer is started just before the first one.
+
+A verb comes from the scenario file, or is typed by a user during the run. Newcomers start this late
+in both cases, so that a run with a typed verb has the same trace as a replay of its saved scenario.
 """
 
 from __future__ import annotations
@@ -26,23 +28,24 @@ class Joining:
     def __init__(
         self, setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
     ) -> None:
-        """``add_user`` is called with each client whose downtime counts as an outage from now
-        on."""
+        """``add_user`` registers a client as a user of the service, so that its downtime counts as
+        an outage in the run's results."""
         self._setup: Final = setup
         self._context: Final = context
         self._add_user: Final = add_user
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
-        """Prepare the world for a step, which the dispatcher has not seen yet."""
+        """Start any client or node that ``step`` needs, before the dispatcher sends the step."""
         plan, world = step.plan, self._setup.world
         if step.client not in self._setup.clients:
             self._start_client(now_us, plan.party)
         party = (plan.verb.spec.onboard or plan.verb.spec.admit) if plan.verb else None
-        if party in world.latecomers:
+        if party in world.latecomers:  # faults can target the new party from this step on
             self._start_client(now_us, party)
         if plan.is_typed or step.client in world.joined:
             self._add_user(step.client)
-        # A raw transaction from a script brings its own keys, and no node is started for them.
+        # Only a verb or a fault gets a node started. A raw transaction from a script has keys of
+        # its own choosing, which no simulated node holds.
         if plan.type == "VALIDATOR_UPDATE" and (plan.verb or plan.fault is not None):
             match body_of(plan):
                 case ValidatorUpdate(change="add", validator=node, public_key=key):
@@ -68,5 +71,5 @@ class Joining:
             update_delays(self._context, self._setup)
         if nodes.key_rings[node].is_next(public_key):
             host = world.network.hosts[node]
-            host.promised.may_crash = True  # no fault has announced this restart
+            host.promised.may_crash = True  # the restart is intended, although no fault causes it
             world.faults.processes.rotate_key(now_us, host)

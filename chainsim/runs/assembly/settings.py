@@ -33,6 +33,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
         directory=tuple(node.id for node in derived_facts.ledger_nodes(scenario)),
         clients=scenario.clients or Clients(),
         entry_nodes=entry_nodes(scenario),
+        # ``as_release`` names an earlier release whose runs must be reproduced exactly.
         quick_handover=scenario.as_release != "0.13.0",
     )
 
@@ -54,7 +55,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
     """The scenario's settings for the simulated network, CPUs and disks."""
     shared = parameters(scenario)
     patience_us = scenario.clients and scenario.clients.patience
-    empty_us = derived_facts.conduct(scenario).empty_block_us
+    empty_us = derived_facts.conduct(scenario).empty_block_us  # None if it makes no empty blocks
     settings = WorldSettings(
         seed=scenario.seed,
         network=scenario.network,
@@ -69,16 +70,18 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         skip_idle=scenario.skip_idle is not False,
         estimates_from_us=derived_facts.LONG_RUN_US,
         answer_us=shared.answer_us,
-        # After an outage, a client has to retransmit before it can get its result.
+        # The time for which a client waits for a result. By default it covers the longest pause
+        # between retries, because after an outage the client must retransmit to get its result.
         patience_us=patience_us or max_retry_us(shared) + shared.answer_us,
         client_queue=shared.limits.client_queue,
         release_ignores_hold_until=scenario.as_release in ("0.13.0", "0.14.0"),
     )
-    # Use the original duration of a scenario that was saved and shortened, so that it skips idle
-    # time exactly as the original run did.
+    # A saved, shortened copy of a run has the original duration in ``plan_until``. Using that makes
+    # the copy skip idle time exactly as the original did.
     is_long = (scenario.plan_until or scenario.duration) > derived_facts.LONG_RUN_US
     # With random loss or a user's protocol, idle time can be skipped only by estimating what would
-    # have happened. Allow that from the start, or a long run would simulate its whole first hour.
+    # have happened. Estimates normally begin after the first hour, so that short runs stay exact.
+    # A long run will use them anyway, and so may begin at once.
     if is_long and (settings.is_unreliable or allows_skipping(scenario.consensus.protocol)):
         return replace(settings, estimates_from_us=0)
     return settings

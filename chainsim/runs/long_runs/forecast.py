@@ -1,9 +1,12 @@
 """Estimates how much real time a running simulation still needs, and says why if it is long.
 
-Every few seconds (a *window*), it extrapolates from the work done in that window. The cost depends
-much on *idle time*, in which validators only exchange status messages or empty blocks. The
-simulator normally runs a short *sample* of it and skips the rest, but some settings and *unsteady*
-faults prevent that. A *baseline* is a second run without faults, which adds to the time.
+Every few seconds (a *window*), the forecast extrapolates from the work done in that window. The
+cost depends heavily on *idle time*, in which validators only exchange status messages or empty
+blocks. The simulator normally simulates a short *sample* of idle time and skips the rest. Some
+settings prevent that, and so do some faults, which are called *unsteady*.
+
+A *baseline* is a second run without faults, for comparison. It branches off from the observed run
+at ``from_us``, and runs either in parallel or afterwards.
 """
 
 from __future__ import annotations
@@ -24,10 +27,11 @@ from scenarios.faults.byzantine import ByzantineFault
 WINDOW_NS: Final = 3 * 10**9
 """The time for which a run is observed for one estimate."""
 LONG_NS: Final = LONG_US * 1000
+"""A run is long, and gets a warning, if it needs more real time than this (a minute)."""
 QUIET_INTERVALS: Final = 10
 """With more status intervals than this per transaction, idle time causes most of the work."""
 SAMPLING_INTERVALS: Final = 100
-"""The status intervals after which idle time is skipped, if it can be."""
+"""Skipping begins within this many status intervals of idle time, if it is possible at all."""
 MANY_VALIDATORS: Final = 10
 
 Watch = Callable[[Simulation], Callable[[Progress], None]]
@@ -43,6 +47,7 @@ class Totals(NamedTuple):
     messages: int
     """The messages that were simulated one by one."""
     skipped: int
+    """The messages that were only counted, because their idle time was skipped."""
     finished: int
     """The transactions that have a result."""
 
@@ -53,17 +58,18 @@ class Forecast:
     def __init__(self, simulation: Simulation) -> None:
         self._simulation: Final = simulation
         self._world: Final = simulation.world
-        self._open: Final = simulation.suite.cluster.requests
+        self._open_requests: Final = simulation.suite.cluster.requests
         self._planned: Final = sum(
             step.at_us <= simulation.scenario.duration for step in simulation.plan
         )
         self._sample: Final = len(self._world.validators) + self._world.settings.checkpoint_interval
-        """An upper bound on the blocks in a sample of empty blocks."""
+        """The maximum number of blocks in a sample of empty blocks."""
         self._obstacle: Final = skipping_obstacle(simulation.scenario)
+        """The reason why this scenario can't skip idle time; empty if it can."""
         self._last = self._totals()
         self._start_ns: Final = self._last.wall_ns
         self._branched_ns = self._start_ns
-        """The real time at which the run left the part that it shares with its baseline."""
+        """The real time at which the run passed the point where its baseline branches off."""
 
     def warning(self, baseline: BaselineProgress | None = None) -> str:
         """A warning with the remaining time and its cause; empty unless a window has just ended and
@@ -75,8 +81,9 @@ class Forecast:
         if wall_clock.now_ns() - self._last.wall_ns < WINDOW_NS:
             return ""
         before, now = self._last, self._totals()
-        self._last, window = now, Totals(*(new - old for new, old in zip(now, before, strict=True)))
-        left = max(0, self._planned - now.finished)
+        window = Totals(*(new - old for new, old in zip(now, before, strict=True)))
+        self._last = now
+        left = max(0, self._planned - now.finished)  # transactions
         intervals = window.virtual_us // self._world.settings.status_interval_us
         is_quiet = intervals > QUIET_INTERVALS * max(1, window.finished)
         if is_quiet and window.finished <= 2:  # too few to tell the cost of a transaction
@@ -95,13 +102,14 @@ class Forecast:
         time = long_duration(round(left_ns / step_ns) * step_ns // 1000)
         subject = "the run needs" if baseline is None else "the runs with and without faults need"
         text = f"At this speed, {subject} about {time} more"
-        if left and not (has_load or self._open.count):
+        if left and not (has_load or self._open_requests.count):
             text += f", plus the time for {plural(left, 'transaction')}"
         return f"{text}. {self._cause(window, left, is_quiet=is_quiet)}".rstrip()
 
     def _baseline_ns(self, from_us: int, left_ns: int, transactions: int) -> int:
-        """The time for a baseline that branches off at ``from_us``: as much as the run takes from
-        there. The run needs ``left_ns`` more, for ``transactions`` or, if 0, for idle time."""
+        """Estimate the baseline's real time: what the observed run takes from ``from_us`` to its
+        end. ``left_ns`` is the observed run's remaining time. It is apportioned by the remaining
+        ``transactions``, or by virtual time if that argument is 0."""
         now_us = self._world.now_us
         if now_us >= from_us:
             return self._last.wall_ns - self._branched_ns + left_ns
@@ -113,27 +121,30 @@ class Forecast:
 
     def _totals(self) -> Totals:
         world, so_far = self._world, self._world.progress()
-        unfinished = world.submissions_ahead + self._open.count
+        unfinished = world.submissions_ahead + self._open_requests.count
         skipped, finished = world.network.skipped, len(self._simulation.plan) - unfinished
         messages = so_far.messages - skipped
         return Totals(wall_clock.now_ns(), world.now_us, so_far.height, messages, skipped, finished)
 
     def _under_load_ns(self, window: Totals, left: int) -> int:
-        """Extrapolate by virtual time and by transactions, and take the lower result: the first is
-        too high during a burst of load, and the second before one."""
-        each_ns = window.wall_ns // window.finished
+        """Estimate the remaining real time while transactions are being processed.
+
+        Extrapolating by virtual time overestimates during a burst of load, and extrapolating by the
+        ``left`` transactions overestimates before a burst, so the lower result is taken."""
+        cost_ns = window.wall_ns // window.finished  # per transaction
         by_time_ns = self._until_ns(window, self._end_us())
-        return min(max(by_time_ns, self._open.count * each_ns), left * each_ns)
+        return min(max(by_time_ns, self._open_requests.count * cost_ns), left * cost_ns)
 
     def _idle_ns(self, window: Totals, intervals: int) -> int:
-        """Extrapolate by virtual time, until the cost may change; 0 if it is too early."""
+        """Estimate the real time of an idle run, up to its end or the next change of faults.
+        Returns 0 for no estimate, if skipping may soon make the run much faster."""
         world, settings = self._world, self._world.settings
         may_skip = not (self._obstacle or settings.empty_blocks)
-        if may_skip and (unsteady := self._unsteady()):  # no sample is worth waiting for
+        if may_skip and (unsteady := self._unsteady()):  # nothing is skipped until these end
             end_us = self._end_us()
             last_us = max(fault.ends_us or end_us for fault in unsteady)
             return self._until_ns(window, min(end_us, last_us))
-        if intervals < SAMPLING_INTERVALS and (may_skip or self._open.count):
+        if intervals < SAMPLING_INTERVALS and (may_skip or self._open_requests.count):
             return 0
         may_sample = settings.has_frequent_empty_blocks and settings.skip_idle and window.blocks
         if may_sample and self._last.blocks - window.blocks < SAMPLES_BEFORE * self._sample:
@@ -146,6 +157,7 @@ class Forecast:
         return [fault for fault in self._world.faults.active if not fault.is_steady]
 
     def _faults_us(self) -> list[int]:
+        """The virtual times of the scheduled fault events. A heap entry begins (time, kind)."""
         return [entry[0] for entry in self._world.scheduler.heap if entry[1] == FAULT]
 
     def _end_us(self) -> int:
@@ -154,6 +166,7 @@ class Forecast:
         return min(max([last_us, *self._faults_us()]), self._simulation.scenario.duration)
 
     def _until_ns(self, window: Totals, end_us: int) -> int:
+        """The real time needed to reach the virtual time ``end_us`` at the speed of ``window``."""
         ahead_us = end_us - self._world.now_us
         return window.wall_ns * ahead_us // window.virtual_us if window.virtual_us else 0
 
@@ -172,21 +185,24 @@ class Forecast:
         if self._simulation.session is not None and self._obstacle:
             idle = f"; {self._obstacle}" if is_quiet else ""
             return f"Every event goes to your own protocol{idle}."
-        # An attack can make so much work that a window covers too little time to look quiet.
+        # Under an attack, a window may cover so little virtual time that ``is_quiet`` is false.
         if world.settings.skip_idle and self._unsteady() and (is_quiet or window.finished <= 0):
             return f"Idle time can't be skipped {_during(self._unsteady())}"
         if is_quiet:
-            is_stalled = self._open.count and window.finished <= 0
+            is_stalled = self._open_requests.count and window.finished <= 0
             return "" if is_stalled else self._why_not_skipped()
+        # A decision takes on the order of n² messages, so these may be the main cost.
         if count >= MANY_VALIDATORS and window.messages >= finished * count**2 // 2:
             rate = window.messages * 10**6 // max(1, window.virtual_us)
             return f"Its {count} validators exchange {rate:,} messages per simulated second."
-        if window.messages <= window.finished * 4 * count**3:  # more means other traffic
+        # With more messages than this for each transaction, the workload is not the cause.
+        if window.messages <= window.finished * 4 * count**3:
             return f"Its workload has {plural(left, 'transaction')} left."
         return ""
 
     def _why_votes_are_simulated(self, window: Totals) -> str:
-        """The reason why empty blocks cost their full price; empty if they don't, or if unclear."""
+        """Explains why the votes on empty blocks are simulated rather than skipped. Empty if they
+        are skipped, or if the reason is unknown."""
         world, settings, text = self._world, self._world.settings, "Their votes are all simulated"
         if world.skipper.empty_blocks.is_running or not settings.skip_idle:
             return ""

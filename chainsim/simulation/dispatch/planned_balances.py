@@ -1,9 +1,11 @@
 """Sorts the ledger's postings (changes of balances) into the order in which they were planned.
 
-Suppose that payment 7 of the plan is refused for lack of funds, and then its payer gets money. If
-that comes from payment 5, which a fault had delayed, the dispatcher should send 7 again. If it
-comes from payment 9, then 7 would have failed anyway. A *position* is such an index in the plan,
-and a *step* is a planned transaction.
+The *plan* is the list of transactions (*steps*) that a run sends, and a *position* is an index in
+it. Faults can make steps execute out of order. Suppose that step 7 is refused for lack of funds,
+and then its payer gets money. If that comes from step 5, which a fault had delayed, the dispatcher
+should send 7 again. If it comes from step 9, then 7 would have failed without the fault too.
+
+A *holding* is an (account, asset) pair. Only its *free* balance, which can be spent, counts here.
 """
 
 from __future__ import annotations
@@ -18,23 +20,25 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import Holding
 
 _LEAVES: Final = 1 << 24
-"""More than the number of steps in any plan."""
+"""The number of leaves in a ``_History`` tree, which exceeds the length of any plan."""
 _QUEUED: Final = {"PAYMENT_QUEUE": "payment", "DVP_MATCH": "dvp"}
 _SETTLED: Final = {"PAYMENT_SETTLE": "payment", "DVP_SETTLE": "dvp"}
-"""The receipts that begin and end a wait in the ledger's queues, and the field with the id."""
+"""Types of receipts that put a payment or trade (DvP) into a ledger queue, and that settle it from
+there. Each maps to the receipt's field with the id of that payment or trade."""
 
 Change = tuple[Holding, int]
 """A holding, and the minor units by which its free balance changes."""
 
 
 class _Entered(NamedTuple):
-    """The changes of one block, each list with its first possible position in the plan."""
+    """The balance changes of one block, as (earliest position, changes) for each receipt."""
 
     booked: list[tuple[int, list[Change]]]
+    """The transactions that took effect at once."""
     settled: list[tuple[int, list[Change]]]
     """The queued payments and trades that the block settled."""
     free: Mapping[Holding, int]
-    """The balances of their holdings after the block."""
+    """The balances after the block, of the holdings in ``settled``."""
 
 
 class _History:
@@ -42,7 +46,8 @@ class _History:
 
     def __init__(self) -> None:
         self._nodes: Final[dict[int, tuple[int, int]]] = {}
-        """For each range of positions: its total, and the largest total of any of its tails."""
+        """Node -> (sum, largest suffix sum) of the changes in its range of positions. The root is
+        node 1, and the children of node n are 2n and 2n + 1."""
 
     def _node(self, node: int) -> tuple[int, int]:
         return self._nodes.get(node, (0, 0))
@@ -56,6 +61,7 @@ class _History:
             self._nodes[node] = left + right, max(right_tail, left_tail + right)
 
     def total_from(self, position: int) -> int:
+        """The sum of the changes at ``position`` and later."""
         node = _LEAVES + position
         total = self._node(node)[0]
         while node > 1:
@@ -64,7 +70,8 @@ class _History:
         return total
 
     def solvent_from(self, balance: int) -> int:
-        """The first position from which a holding that now has ``balance`` is never overdrawn."""
+        """The first position from which the holding is never overdrawn, given its final
+        ``balance``. It is overdrawn before any suffix of changes whose sum exceeds that balance."""
         node = 1
         while node < _LEAVES:
             node *= 2
@@ -77,20 +84,23 @@ class _History:
 
 
 class Timeline:
-    """Gives each posting a position in the plan, whenever the ledger booked it.
+    """Assigns a position in the plan to each posting, regardless of when the ledger booked it.
 
-    A step's postings have the step's position. A queued payment or trade has the first position,
-    from its own on, at which its payers can afford it. All else follows the steps executed so far.
+    - A step's postings get the step's own position.
+    - A queued payment or trade gets the first position at which its payers can afford it, but none
+      before the step that queued it.
+    - Any other posting gets the position of the latest step that has been executed.
     """
 
     def __init__(self, free: Mapping[Holding, int]) -> None:
-        """``free`` is kept up to date by the caller, and includes each block that is entered."""
+        """``free`` has the current balances. The caller updates it before it enters a block."""
         self._free: Final = free
         self._histories: Final[dict[Holding, _History]] = defaultdict(_History)
         self._queued: Final[dict[tuple[str, str], int]] = {}
         self._latest = 0
         self._unsorted: Final[list[_Entered]] = []
-        """The latest blocks. They are sorted in only when a step lacks funds, which is rare."""
+        """The blocks that are not in ``_histories`` yet. Adding them is put off until a query needs
+        them, because queries are rare."""
 
     def balance_before(self, holding: Holding, position: int) -> int:
         """A free balance without the postings at this position and later ones."""
@@ -98,24 +108,26 @@ class Timeline:
         return self._free[holding] - self._histories[holding].total_from(position)
 
     def enter(self, block: Block, positions: Mapping[int, int]) -> None:
-        """Book a block, given the positions of its steps by the index of their requests."""
+        """Record a block. ``positions`` maps a request's index in it to its position in the
+        plan."""
         self._latest = max([self._latest, *positions.values()])
         booked, settled = [], []
         for number, receipt in enumerate((*block.receipts, *block.system_receipts)):
             position, data = positions.get(number, self._latest), dict(receipt.data)
-            is_cycle = number >= len(block.batch.requests)
+            is_by_ledger = number >= len(block.batch.requests)
             if (field := _QUEUED.get(receipt.type, "")) in data:
                 self._queued[field, data[field]] = position
-            if is_cycle and (field := _SETTLED.get(receipt.type, "")) in data:
+            if is_by_ledger and (field := _SETTLED.get(receipt.type, "")) in data:
                 settled.append((self._queued.pop((field, data[field]), 0), _changes(receipt)))
-            elif receipt.type != "NETTING":  # whose payments follow one by one
+            elif receipt.type != "NETTING":  # each netted payment has a receipt of its own
                 booked.append((position, _changes(receipt)))
         self._append(booked, settled)
 
     def enter_payments(
         self, positions: Mapping[str, int | None], paid: Iterable[PlainPayment]
     ) -> None:
-        """Book a block of plain payments, given the positions of the new ones by id."""
+        """A faster ``enter`` for a block that only queues and settles payments. ``positions`` maps
+        the ids of the newly queued ones to their positions, and ``paid`` are the settled ones."""
         self._latest = max([self._latest, *filter(None, positions.values())])
         for id_, position in positions.items():
             self._queued["payment", id_] = self._latest if position is None else position
@@ -156,8 +168,8 @@ class Timeline:
     def _postpone(
         self, settled: list[tuple[int, list[Change]]], free: Mapping[Holding, int]
     ) -> None:
-        """Move settled payments and trades to later positions, last first, until no payer is
-        overdrawn."""
+        """Move each of the ``settled`` payments and trades to the first position at which its payer
+        can afford it. That delays its payee's money too, so the payee is then checked again."""
         settled.sort()
         debits: dict[Holding, list[int]] = defaultdict(list)
         for number, (_, changes) in enumerate(settled):

@@ -7,8 +7,9 @@ The order of faults doesn't matter. Losses combine to ``1 - (1 - a)(1 - b)``, an
 probabilities of ``duplicate`` and ``reorder``. The highest latency and the lowest bandwidth apply.
 Delays are added, and a clog buffers whatever isn't lost.
 
-Each fault keeps a tally of its effects (``Touched``). If several do the same to a message, only the
-one that began first counts it; the others count it as ``covered``.
+Each fault counts its effects in a ``Touched``, so that the summary can say whether it did anything.
+If several faults have the same effect on a message, such as dropping it, only the fault that began
+first gets the credit. The others count the message as ``covered``.
 """
 
 from __future__ import annotations
@@ -25,8 +26,9 @@ from nodes.touched import COPIED, DAMAGED, DELAYED, HELD, LOST, Touched
 from scenarios.faults.primitives import Mangle
 
 CHANCE_MASK: Final = (1 << CHANCE_BITS) - 1
+"""A probability (*chance*) is an integer, in units of ``2 ** -CHANCE_BITS``."""
 LOSS_SHIFT: Final = 24
-"""The position of the bits in a random word that decide a loss."""
+"""The position, in a 64-bit random number, of the bits that decide a loss."""
 
 
 class Flight(msgspec.Struct):
@@ -34,7 +36,7 @@ class Flight(msgspec.Struct):
 
     message: Message
     claims: Claims
-    """Which holds have selected the message."""
+    """Each hold's decision on this message, kept so that it stays the same after a release."""
     cause: str = ""
     """Why the message is lost; empty if it isn't."""
     clog: Clogged | None = None
@@ -42,8 +44,8 @@ class Flight(msgspec.Struct):
     manglings: list[Mangle] = []
     """The ``mangle`` actions that delay, copy or replay the message."""
     latecomers: list[tuple[Touched, int]] = []
-    """The faults that delay or replay the message, each with the time from the message's arrival
-    to that of its replay, or 0."""
+    """For each fault that delays or replays the message: its counters, and the time from the
+    message's arrival to the replay's arrival (0 for a delay)."""
     late_us: int = 0
     """The delay that is added to the link's latency."""
     latency_us: int | None = None
@@ -55,12 +57,13 @@ class Flight(msgspec.Struct):
     reorder: int | None = None
     """Replaces the network's chance that the message is reordered; None: unchanged."""
     acts: list[tuple[Touched, str]] = []
-    """The effects of each fault, counted only if the message isn't lost."""
+    """(a fault's counters, its effect), to be counted only if the message isn't lost."""
     strikes: bool = False
     """Whether this message is the first to be affected by one of the link's faults."""
 
     def arrives(self, *, copied: bool, detoured: bool, rules: tuple[LinkRule, ...]) -> None:
-        """On delivery, add this message to the tally of each fault that affected it."""
+        """Count the effects of all faults on a message that isn't lost. ``copied`` and ``detoured``
+        say whether it was duplicated and reordered."""
         for touched, what in self.acts:
             self.touch(touched, what)
         if copied or detoured:
@@ -71,7 +74,8 @@ class Flight(msgspec.Struct):
                     self.touch(rule.touched, DELAYED)
 
     def note_arrival(self, at_us: int) -> None:
-        """Tell each fault that delays or replays the message when that takes effect."""
+        """Given the message's arrival time, update each fault's earliest late or replayed
+        arrival."""
         for touched, replay_us in self.latecomers:
             if touched.late_arrival_us is None or at_us + replay_us < touched.late_arrival_us:
                 touched.late_arrival_us = at_us + replay_us
@@ -88,7 +92,7 @@ def flight_of(
     """Apply the rules of a link to a message. Each rule is applied as if there were no others."""
     flight = Flight(message, Claims(identity))
     slowest = narrowest = None
-    pacing: list[LinkRule] = []
+    pacing: list[LinkRule] = []  # the rules that set a latency or a bandwidth
     for rule in rules:
         touched = rule.touched
         touched.chances += 1
@@ -126,7 +130,8 @@ def flight_of(
 
 
 def is_held_by(rule: LinkRule, claims: Claims, message: Message, now_us: int, draws: Draws) -> bool:
-    """Whether a rule keeps a message waiting. A hold decides once per message, at first sight."""
+    """Whether a rule keeps a message waiting. A hold decides only once whether it selects a
+    message; the decision is stored in ``claims``."""
     if rule.holding is None:
         return rule.clog is not None
     if rule.holding not in claims.is_selected:
@@ -171,7 +176,7 @@ def _loses(
         flight.acts.append((rule.touched, DAMAGED))
     elif rule.clog is not None:
         _buffer(rule.touched, rule.clog, flight)
-    elif rule.ranks is not None:
+    elif rule.ranks is not None:  # a delay that depends on the receiver, ``identity[1]``
         late_us = rule.ranks.wait_us(identity[1])
         if late_us:
             flight.late_us += late_us

@@ -1,9 +1,12 @@
 """Carries a message over a link that may lose, delay, copy or damage it.
 
-This is the slow path of ``datagrams``. The network's own probabilities apply to all links;
-``flight`` adds the effects of active faults, each of which tallies them in a ``Touched``. Random
-numbers (64-bit *words*) derive from the message's identity and from the fault, so adding one fault
-doesn't change the random numbers of another.
+The module ``datagrams`` delivers messages over perfect links itself, and calls this slower code for
+all others. The scenario's probabilities of loss, duplication and reordering apply to every link.
+Injected faults add to them: a ``Flight`` is their combined effect on one message, and each fault
+counts its effects in a ``Touched``. Some faults *hold* messages in a buffer and release them later.
+
+Random numbers (64-bit *words*) are derived from the message's ``Identity`` and from the fault, so
+adding one fault doesn't change the random numbers of another.
 """
 
 from __future__ import annotations
@@ -53,6 +56,7 @@ class Transmission:
         self._duplicate: Final = chance(settings.network.duplicate)
         self._reorder: Final = chance(settings.network.reorder)
         self._model_jitters: Final = settings.latency.spreads and settings.network.jitter > 0
+        """Whether jitter is added to latencies that are already drawn from a distribution."""
         self.everywhere: Final = bool(
             self._loss or self._duplicate or self._reorder or self._model_jitters
         )
@@ -64,7 +68,7 @@ class Transmission:
         self.struck: Callable[[int], None] = lambda _now_us: None
         """Called with ``now_us`` when a fault has an effect on its first message."""
         self.is_loss_paused: Callable[[], bool] = lambda: False
-        """Whether ``network.loss`` has no effect now; see ``loss_pause``."""
+        """Whether random loss is suspended at present."""
         self.spared = 0
         """The number of transmissions that would have been lost without such pauses."""
 
@@ -93,7 +97,12 @@ class Transmission:
         identity: Identity,
         leaves_ns: int,
     ) -> None:
-        """Drop a message on one link or schedule its arrival; ``word`` supplies the random bits."""
+        """Drop a message on one link, or schedule its arrival.
+
+        ``word`` supplies the random bits, and ``leaves_ns`` is when the sender has finished sending
+        it. The low bits of ``event_id`` are filled in here, with the receiver and the copy's
+        number.
+        """
         link: LinkLatency = target
         duplicate, reorder = self._duplicate, self._reorder
         event_id |= target.packed
@@ -124,17 +133,18 @@ class Transmission:
         leaves_us = (leaves_ns + 999) // 1000
         times_us = [leaves_us + self.latency_us(link, word)]
         copied = word >> _DUPLICATE_SHIFT < duplicate
-        detoured = False
+        is_reordered = False
         if copied or reorder:
-            again = self._draws.words(*identity, 2, draws.AGAIN)
-            detoured = again[0] >> LOSS_SHIFT & CHANCE_MASK < reorder
-            if detoured:
-                times_us[0] += self.latency_us(link, again[0])
+            extra_words = self._draws.words(*identity, 2, draws.AGAIN)
+            is_reordered = extra_words[0] >> LOSS_SHIFT & CHANCE_MASK < reorder
+            if is_reordered:
+                # A message is reordered by delaying it for a second latency.
+                times_us[0] += self.latency_us(link, extra_words[0])
             if copied:
-                times_us.append(leaves_us + self.latency_us(link, again[1]))
+                times_us.append(leaves_us + self.latency_us(link, extra_words[1]))
         if flight is not None:
             assert rules
-            flight.arrives(copied=copied, detoured=detoured, rules=rules)
+            flight.arrives(copied=copied, detoured=is_reordered, rules=rules)
             if flight.strikes:
                 self.struck(now_us)
             if flight.late_us or flight.manglings:
@@ -168,7 +178,8 @@ class Transmission:
         """Deliver a message that a fault has held, unless another one holds it too."""
         at_us, event_id, target, message, claims = arrival
         for rule in sender.rules.get(target.instance, ()):
-            # A compatibility setting: a hold that waits for a type of message lets this one pass.
+            # Releases up to 0.14.0 let a released message pass any ``hold_until`` fault, and their
+            # saved runs must replay unchanged.
             if self._settings.release_ignores_hold_until and rule.holding and rule.holding.types:
                 continue
             buffer = rule.clog or rule.holding
@@ -195,12 +206,13 @@ class Transmission:
         leaves_us: int,
         link: LinkLatency,
     ) -> None:
-        """Add the delays and copies that faults cause."""
+        """Add the delays and extra copies that faults cause to the arrival times ``times_us``."""
         manglings = flight.manglings
         late_us = flight.late_us + sum(action.delay_us for action in manglings)
         times_us[:] = [at_us + late_us for at_us in times_us]
         copies = sum(action.copies for action in manglings)
         if copies:
+            # ``carry`` has used the first two words.
             words = self._draws.words(*identity, 2 + copies, draws.AGAIN)[2:]
             times_us += [leaves_us + late_us + self.latency_us(link, word) for word in words]
         for action in manglings:

@@ -1,13 +1,16 @@
-"""Finds the payments, the freeze and the bid of a market that ``chainsim attack`` can target.
+"""Finds what ``chainsim attack`` can target in a scenario: a payment, a freeze, a licence, a bid.
 
-Each is first run without an attack. Otherwise a request that the ledger refuses anyway could pass
-for the work of the attackers, or for their failure.
+Each target is first run without an attack. Otherwise a request that the ledger refuses anyway could
+be mistaken for the work of the attackers, or for their failure.
 
 The attackers are the *members* of a coalition; all other parties are *outsiders*. An outsider is
-*exposed* if members can easily deceive it, above all if it sends through their nodes. A *step* is a
-planned transaction, a *verb* an action of several steps, and an *excerpt* the steps that lead up to
-an attack. The ledger's roles are ``sbp`` (central bank), ``pvara`` (licensor), ``dealer`` (bank),
-``vasp`` (exchange) and ``investor``.
+*exposed* if members can easily deceive it, above all if it sends through their nodes.
+
+Attacks don't run the whole scenario, but an ``Excerpt``: only the planned transactions (*steps*)
+that lead up to the target. A *verb* is an action, such as ``pay``, that consists of several steps.
+
+The ledger's roles are ``sbp`` (central bank), ``pvara`` (the *licensor*, which regulates
+exchanges), ``dealer`` (bank), ``vasp`` (exchange) and ``investor``.
 """
 
 from __future__ import annotations
@@ -58,16 +61,16 @@ from scenarios.workload.steady import Steady
 MIN_WATCH_US: Final = 60 * SECOND_US
 """The shortest time for which a run goes on after the attacked request."""
 MAX_DOUBLINGS: Final = 10
-"""The maximum number of successive Byzantine leaders, each doubling the time-out, to wait for."""
+"""Each Byzantine leader in a row doubles the time-out. Estimates allow for at most this many."""
 CANDIDATES: Final = 4
 """Maximum number of the scenario's freezes, or of its bids, that are considered as the target.
 The first one that the ledger accepts in a run without an attack is chosen."""
 MAX_CONTEXT: Final = 500
-"""An excerpt with more steps than this drops the payments and trades that aren't from a script."""
+"""An excerpt with more steps than this leaves out the generated payments and trades."""
 BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
 """The prefixes of the types of those payments and trades. DVP is delivery versus payment."""
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
-"""The transactions that begin a day, and don't count as business."""
+"""The transactions that begin a business day. They move no money."""
 BIDS: Final = types_of("bid")
 PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
 REVOCABLE: Final = ("LICENSED", "SUSPENDED")
@@ -77,7 +80,7 @@ ADDED_UNITS: Final = 1_000_000
 
 
 class Purse(NamedTuple):
-    """A party's free balance, and other parties' accounts to which it can be paid."""
+    """A party's spendable balance, and up to two accounts of others to which it can be paid."""
 
     source: Account
     money: Money
@@ -95,12 +98,13 @@ class Purse(NamedTuple):
 
     @property
     def subject(self) -> Subject:
+        """The payer, amount and payees, for the report on the attack."""
         payees = tuple(account.owner for account in self.payees)
         return Subject(self.source.owner, self.money.amount, self.money.asset, payees)
 
 
 class TargetFreeze(NamedTuple):
-    """An authority's order, and the balance that it should catch."""
+    """A freeze order to attack, and the balance that it should freeze."""
 
     excerpt: Excerpt
     order: Step
@@ -117,7 +121,7 @@ class TargetBid(NamedTuple):
 
 
 class TargetLicence(NamedTuple):
-    """A member's licence, and a moment at which it has that state."""
+    """A member (``firm``) whose licence can be revoked. It has ``state`` after the excerpt."""
 
     excerpt: Excerpt
     firm: str
@@ -125,7 +129,8 @@ class TargetLicence(NamedTuple):
 
 
 class AttackedMarket:
-    """The user's scenario without its faults, and with the parties that the attacks lack."""
+    """The user's scenario, prepared for attacks: its faults are removed, and parties that an attack
+    needs are added. ``who`` selects the coalition's members."""
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
         self.scenario: Final = scenario
@@ -137,7 +142,7 @@ class AttackedMarket:
         # The scenario on which all excerpts are built.
         self.base = replace(
             under_rules(scenario, rules_version(scenario)),
-            # The list may name a later validator, whose admission the excerpts leave out.
+            # The list of leaders may name a validator that joins later, which excerpts leave out.
             consensus=replace(
                 scenario.consensus,
                 leaders=self.members.leaders if self.members.has_leader_list else None,
@@ -175,9 +180,10 @@ class AttackedMarket:
 
     @cached_property
     def assumed_roles(self) -> dict[str, str]:
-        """The ledger roles of the members and exchanges that run a node but aren't parties.
+        """Node id -> ledger role, for members and exchanges that the scenario declares only as
+        nodes.
 
-        A file that omits the party of its licensor's validator must not make it harmless.
+        Without this, a licensor's validator would look powerless just because its party is missing.
         """
         stated = {party.id for party in merged(self.scenario).parties}
         roles = {}
@@ -190,7 +196,7 @@ class AttackedMarket:
 
     @cached_property
     def powers(self) -> Powers:
-        """The powers that the members' keys have over this market without any validator."""
+        """What the members can do as ordinary parties, by signing transactions."""
         parties = {party.id: party for party in self.genesis.parties}
         for id_, role in self.assumed_roles.items():
             licence = "LICENSED" if role == "vasp" else "NONE"
@@ -199,6 +205,7 @@ class AttackedMarket:
         return Powers(genesis, self.members.parties, self.plan, self.names)
 
     def _planned(self) -> Iterator[Submission]:
+        """Yield the scenario's steps, except those of workloads that generate steady load."""
         for index, workload in enumerate(self.scenario.workload):
             if not isinstance(workload, Steady):
                 yield from of_workload(self.scenario, self.genesis, self._keys, index)
@@ -211,12 +218,13 @@ class AttackedMarket:
         return step.type == "VALIDATOR_UPDATE"
 
     def _excerpt(self, at_us: int, before_us: int, without: Submission | None = None) -> Excerpt:
-        """The excerpt for an attack at ``at_us``, with the plan up to ``before_us``."""
+        """The excerpt for an attack at ``at_us``: the steps before ``before_us``, except
+        ``without``."""
         steps = [step for step in self.plan if step.at_us < before_us and step is not without]
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
-        # The test's answers are for the initial validator set, so changes of it are left out.
-        # A verb that loses a step is left out whole.
+        # The results describe the initial validator set, so steps that change it are left out. If
+        # such a step belongs to a verb, ``_whole_verbs`` drops that entire verb.
         steps = [step for step in steps if not self.changes_validators(step)]
         script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
         return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
@@ -253,7 +261,7 @@ class AttackedMarket:
         if known := self.outsiders("pvara"):
             return known[0]
         stated = {party.id for party in self.scenario.genesis.parties}
-        # Prefer a licensor's validator that has no party yet to a new id.
+        # If a licensor runs a validator but has no party yet, give the new party that id.
         free = set(self.outsiders("validator")) - stated
         seated = (seat.id for seat in seats(self.scenario) if seat.role == "licensor")
         id_ = next((id_ for id_ in seated if id_ in free), "added-licensor")
@@ -262,7 +270,7 @@ class AttackedMarket:
 
     @cached_property
     def opening(self) -> Excerpt:
-        """The excerpt for an attack at the first business, when the opening balances still hold."""
+        """The excerpt for an attack at the start of business, before any balance has changed."""
         business = (step.at_us for step in self.plan if step.type not in OPENING)
         first_us = next(business, 2 * SECOND_US)
         context = self._excerpt(first_us, first_us).context
@@ -271,8 +279,11 @@ class AttackedMarket:
 
     @cached_property
     def purses(self) -> list[Purse]:
-        """Cash of outsiders that can be paid to two others at the opening: the largest balance for
-        each degree of exposure, the most exposed first. Banks are added if there is none."""
+        """Outsiders' opening cash balances that can be paid to two other parties, most exposed
+        first.
+
+        For each degree of exposure, only the largest balance is taken. If the scenario has no such
+        balance, banks are added."""
         if purses := self._spendable():
             return purses
         currency = self.genesis.currency
@@ -301,7 +312,7 @@ class AttackedMarket:
         return purses
 
     def _purse(self, ledger: Ledger, source: Account, money: Money) -> Purse:
-        """Choose up to two payees: preferably holders of the asset, and among those members."""
+        """Make a purse with up to two payees. Holders of the asset come first, then members."""
 
         def rank(account: Account) -> tuple[bool, bool]:
             is_member = account.owner in self.members.parties
@@ -315,7 +326,7 @@ class AttackedMarket:
 
     @cached_property
     def own_freeze(self) -> TargetFreeze | None:
-        """The user's first freeze that catches a balance which could otherwise leave."""
+        """The first freeze in the user's scenario that blocks an otherwise spendable balance."""
         authorities = self.outsiders("pvara", "sbp")
         exposed = list(filter(self.members.serve, authorities)) or authorities
         orders = [step for step in self.plan if step.type == "FREEZE" and step.party in exposed]
@@ -342,7 +353,7 @@ class AttackedMarket:
         return None
 
     def freeze(self) -> TargetFreeze:
-        """The user's own freeze, or else one of a payer by the most exposed authority."""
+        """The scenario's own freeze, or else an invented one, by the most exposed authority."""
         if self.own_freeze:
             return self.own_freeze
         authorities = self.outsiders("pvara", "sbp") or [self.licensor]
@@ -362,10 +373,9 @@ class AttackedMarket:
                 continue
             if body.state != "LICENSED" or body.party not in self.members.seated:
                 continue
-            # An excerpt has only whole verbs, and each of a verb's steps waits for the one before.
-            steps = [other for other in self.plan if step.verb and other.verb == step.verb] or [
-                step
-            ]
+            # Include the step's whole verb, and allow time for its steps to execute one by one.
+            steps = [other for other in self.plan if step.verb and other.verb == step.verb]
+            steps = steps or [step]
             last_us = steps[-1].at_us
             excerpt = self._excerpt(last_us + len(steps) * self.step_us, last_us + 1)
             granted = self.undisturbed(excerpt).ledger.get(kinds.PARTY, body.party)
@@ -375,8 +385,8 @@ class AttackedMarket:
 
     @cached_property
     def rival_bids(self) -> list[Submission]:
-        """The planned bids of parties outside the coalition. The verb ``issue`` has no rival and
-        no time of closing, so its bid doesn't count."""
+        """The planned bids of outsiders. The bid that the verb ``issue`` makes doesn't count,
+        because its auction has no other bidder and no closing time."""
         bids = (step for step in self.plan if step.type in BIDS and step.verb is None)
         return [bid for bid in bids if bid.party not in self.members.parties]
 
@@ -401,7 +411,9 @@ class AttackedMarket:
                 deadline_us = min(deadline_us, auction.closes_at_us)
             if planned.at_us < deadline_us and planned.expect_code in ("", OK):
                 timely.append((planned, deadline_us - planned.at_us, auction.series))
-        # Beyond the reach of a delay, the slack doesn't matter, and the earliest bid is cheapest.
+        # Prefer bidders who send through a member's node, then bids that are close to their
+        # deadline. Slack beyond ``delay_us`` makes no difference, so among those the earliest bid
+        # comes first, which has the shortest excerpt.
         timely.sort(
             key=lambda bid: (not self.members.serve(bid[0].party), min(bid[1], self.delay_us))
         )
@@ -419,7 +431,9 @@ def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
     """Yield the verbs whose transactions are all among ``steps``, each with its planned time."""
     times_us: dict[PlannedVerb, list[int]] = defaultdict(list)
     for step in steps:
-        if step.verb and step.verb.first is None:  # A repetition does nothing.
+        if (
+            step.verb and step.verb.first is None
+        ):  # skip repeats of an earlier verb; they do nothing
             times_us[step.verb].append(step.at_us)
     for verb, step_times_us in times_us.items():
         if len(step_times_us) == verb.length:

@@ -1,4 +1,4 @@
-"""The members of the coalition in ``chainsim attack``, and what their nodes allow them.
+"""The attackers (*members*) that ``chainsim attack`` tests, and what their nodes let them do.
 
 The user names them by id or with *selectors*, which pick all nodes of a role, a city or an owner. A
 member is *seated* if it is a validator, and not just an observer. A party's *entry nodes* are the
@@ -74,7 +74,7 @@ class Members:
         self.leaders: Final = committee.leaders
         """The validators that may lead, in the order of their turns."""
         self.has_leader_list: Final = self.leaders[0] in committee.listed_leaders
-        """Whether ``consensus.leaders`` names any of these validators, and so applies."""
+        """Whether the scenario's ``consensus.leaders`` restricts which validators may lead."""
         self.may_lead: Final = not self.nodes.isdisjoint(self.leaders)
         self.holds_all_leaders: Final = self.has_leader_list and self.nodes.issuperset(self.leaders)
         self._routes: Final = entry_nodes(scenario)
@@ -86,7 +86,8 @@ class Members:
         """All nodes of those institutions, named or not; any of them can be an entry node."""
 
     def route(self, party: str) -> tuple[str, ...]:
-        """A party's entry nodes, with the members first, as after time-outs of the others."""
+        """A party's entry nodes, reordered with the members first. That is the worst case, which a
+        party reaches once its other entry nodes have timed out."""
         return tuple(sorted(self._routes.of(party), key=lambda node: node not in self.seated))
 
     def serve(self, party: str) -> bool:
@@ -101,8 +102,9 @@ class Members:
     def exposure(self, party: str) -> tuple[bool, bool]:
         """A sort key that is higher for parties that the members deceive more easily.
 
-        A party that they serve is easiest. One without entry nodes believes the replies of enough
-        members, whereas one with honest entry nodes believes none of them.
+        The easiest is a party that sends through a member's node. Next is a party without entry
+        nodes, which believes any reply that enough validators send. The hardest has honest entry
+        nodes, and so ignores the members.
         """
         return self.serve(party), not self._routes.of(party)
 
@@ -112,7 +114,7 @@ class Members:
         return sorted(outside, key=self.exposure, reverse=True)
 
     def first_in_line(self) -> int:
-        """The position among the leaders at which the longest series of members begins."""
+        """The index in ``leaders`` at which the longest run of consecutive members begins."""
 
         def series(start: int) -> list[bool]:
             order = self.leaders[start:] + self.leaders[:start]

@@ -1,8 +1,10 @@
 """The state that the nodes of a user's protocol share in one run: process, tokens and transcript.
 
-The *child* is the process that runs the protocol; a *host* takes its place for a Python ``Node``
-class. A *token* is a string that stands for a batch of requests. The *transcript* of events and
-answers is replayed to check that the protocol is deterministic.
+A user's consensus protocol runs in a *child* process, which is sent events and answers each with a
+list of effects. If the protocol is a Python ``Node`` class, an ``ObjectHost`` in this process
+stands in for the child. The protocol never sees requests, only *tokens*: short strings that each
+stand for a batch of them. The *transcript* of events and answers is replayed to check for
+determinism.
 """
 
 from __future__ import annotations
@@ -27,11 +29,11 @@ from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.forging.signed_parts import Layout
 
 TRANSCRIPT_BYTES: Final = 1 << 25
-"""The determinism check covers this much of the start of a run's lines."""
+"""The determinism check replays at most this many bytes from the start of a run."""
 CHECK_EVERY: Final = 16
 """Of the passing runs in a process, the first and then every 16th are checked for determinism."""
 MAX_KINDS: Final = 100
-"""Further kinds of messages in one run are shown as plain packets."""
+"""The number of message kinds that a run tells apart. Any more are shown as plain packets."""
 NOTES_DIFFER: Final = (
     "the protocol's notes are not deterministic, though all its other answers were repeated"
 )
@@ -42,17 +44,17 @@ SEEMS_DISKLESS: Final = (
 )
 
 Exchange = tuple[wire.Event, list[wire.Effect], str, int | None]
-"""An event, the child's answer, its standard error meanwhile, and ``ObjectHost.deferred``,
-which is None unless the protocol is a ``Node`` class."""
+"""(an event, the child's answer, what it wrote to stderr meanwhile, ``ObjectHost.deferred`` or None
+for a real child process)."""
 
 _runs: Final[Counter[str]] = Counter()
 """The number of finished runs of each protocol in this process."""
 _line_by_line: Final[set[str]] = set()
-"""The protocols for which a replay in bulk has failed in this process."""
+"""The protocols whose transcripts must be replayed line by line, because a bulk replay failed."""
 _repeated_elsewhere: Final[set[tuple[str, bool]]] = set()
-"""The ``Node`` classes of which a new process has repeated a passing (False) or failing run."""
+"""(``Node`` class, whether the run failed) for the runs that a new process has already replayed."""
 DETERMINISM_GAPS: Final[dict[str, str]] = {}
-"""For each protocol that this process has checked, why no new process repeated it; or empty."""
+"""Protocol -> the reason why its determinism couldn't be checked in a new process; "" if it was."""
 
 
 class Session:
@@ -69,7 +71,8 @@ class Session:
         self.hostile: frozenset[NodeId] = frozenset()
         """The Byzantine validators, whose panics and misuse are no failures of the protocol."""
         self.altering: frozenset[NodeId] = frozenset()
-        """Those whose messages to themselves may be altered, and so must leave as packets."""
+        """The Byzantine validators that may alter their messages to themselves. Those messages must
+        therefore go through the network, instead of being delivered directly."""
         self.batches: Final[dict[str, Batch]] = {}
         """The batch of each submitted token."""
         self.submissions: Final[list[tuple[int, NodeId, Batch]]] = []
@@ -81,7 +84,8 @@ class Session:
         self.log: Final[dict[Sequence, str | None]] = {}
         """The token of the first honest decision at each index."""
         self.exchanges: list[Exchange] | None = None
-        """The exchanges that an observer has yet to take; None without an observer."""
+        """The exchanges that a debugging tool has not collected yet; None if no tool is
+        watching."""
         self._boots: Final[Counter[NodeId]] = Counter()
         self._has_written = False
         self._examined: Final[set[str]] = set()
@@ -138,7 +142,8 @@ class Session:
         self.child.fail(kind, f"at node {node} {what}")
 
     def rivals_in(self, packet: Packet) -> dict[str, str]:
-        """For each token in a packet, that of the sender's own batch of the same requests."""
+        """Map each token in a packet to a conflicting one that a Byzantine sender can put in its
+        place: a new batch with the same requests, but another time and proposer."""
         return {
             token: self.token_of(Batch(batch.time_us + 1, batch.requests, packet.sender))
             for token in TOKEN.findall(packet.data.decode(errors="replace"))
@@ -146,7 +151,8 @@ class Session:
         }
 
     def keep_types(self, packet: Packet, ids: tuple[NodeId, ...]) -> None:
-        """Learn the types in a ``Node``'s true packet, and limit its forgeries to known types."""
+        """Learn the field types of a ``Node``'s genuine packet, and attach a test to the packet
+        that admits only forgeries with known types."""
         if self.host is None or not self.altering:
             return
         if self._grammar is None:
@@ -197,15 +203,16 @@ class Session:
             return
         violation = self.host.invariant_violation(self.hostile)
         self.on_invariant(node, event.now_us, violation)
-        if violation:  # the wrong state usually lasts, and later events are not to blame for it
+        if violation:  # report only the first, because the wrong state usually persists
             self.on_invariant = None
 
     def check_determinism(self, *, has_failed: bool, must_return: bool) -> str:
         """Replay the run's events in a new process, and raise ``ChildFailure`` if it answers
-        differently. Return a warning instead if only notes differ, or with ``must_return``, so that
-        the error hides no violation.
+        differently. If only its log lines (*notes*) differ, return a warning instead.
 
-        Every failed run is checked, because its author will want to replay it.
+        With ``must_return``, every difference gives only a warning, so that an exception can't hide
+        a violation that the run has found. Every failed run is checked, because its author will
+        want to replay it; passing runs are only sampled.
         """
         _runs[self._protocol] += 1
         if not has_failed and _runs[self._protocol] % CHECK_EVERY != 1:
@@ -223,13 +230,15 @@ class Session:
 
     def _repeat_nodes(self, host: ObjectHost, *, has_failed: bool) -> None:
         determinism.check_in_process(host, self._transcript)
-        if (self._protocol, has_failed) not in _repeated_elsewhere:  # Python starts slowly
+        # Starting Python is slow, so a new process replays only one passing and one failing run.
+        if (self._protocol, has_failed) not in _repeated_elsewhere:
             if reason := determinism.check_in_new_process(host, self._transcript):
                 DETERMINISM_GAPS[self._protocol] = reason
             _repeated_elsewhere.add((self._protocol, has_failed))
 
     def _repeats_in_bulk(self) -> bool:
-        """The fast path of the determinism check. Only ``_repeat`` may find a failure."""
+        """Whether a new child that gets all events at once gives the same answers. False proves
+        nothing; ``_repeat`` must then decide."""
         if self._protocol in _line_by_line:
             return False
         with closing(commands.acquire(self._protocol, fresh=True)) as second:
@@ -239,6 +248,8 @@ class Session:
         return False
 
     def _repeat(self) -> str:
+        """Replay the transcript line by line. Returns a warning or "", or raises
+        ``ChildFailure``."""
         warning = ""
         with closing(commands.acquire(self._protocol, fresh=True)) as second:
             for line, answer in self._transcript:

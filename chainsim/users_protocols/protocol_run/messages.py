@@ -1,8 +1,7 @@
-"""The messages that the nodes of a user's protocol send through the kernel.
+"""A message in flight between the nodes of a user's consensus protocol.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A message's *labels* are its kind, log index and round. A *lie* is a
-forged message, and a *twin* is a second copy of a Byzantine validator.
+The *kernel* is the small simulator that runs such a protocol without a ledger or clients, one step
+(such as a delivery or a time-out) at a time. It wraps whatever a node sends in a ``Message``.
 """
 
 from __future__ import annotations
@@ -16,8 +15,8 @@ if TYPE_CHECKING:
 class Message:
     """One message with all its receivers. Two sends are two messages, even if they look alike.
 
-    An instance creates it with the labels that the protocol gave. The kernel adds the rest when it
-    is sent.
+    The sending node supplies the payload, and the kind, log index and round that describe it. The
+    kernel fills in the sender, the receivers and the time.
     """
 
     __slots__ = (
@@ -37,30 +36,31 @@ class Message:
     )
 
     sender: str
-    """The name of the process that sent it, which tells twins apart."""
+    """The process that sent it. A Byzantine validator may run as two processes with one ``id``."""
     id: str
     """The sending validator, as receivers see it."""
     at_us: int
     step: int
-    """The time and the number of the step that sent it; -1 for the first boots."""
+    """The number of the step that sent it, at ``at_us``; -1 while the nodes first start up."""
 
     def __init__(
         self, payload: Any, kind: str, index: int, round_: int, mutable: Mutable | None
     ) -> None:
         self.payload: Final = payload
-        """The content, in a form that only the ``Program`` reads. Its length is its size."""
+        """The content, which only the user's protocol can read. Its length counts as its size."""
         self.kind: Final = kind
         self.index: Final = index
         self.round = round_
-        """The round; ``UNLABELLED`` until the kernel has put the sender's round here."""
+        """If the protocol states no round (``UNLABELLED``), the kernel fills in the sender's."""
         self.is_labelled = round_ != UNLABELLED
-        """Whether the round is the message's own."""
+        """Whether the protocol itself stated the round."""
         self.mutable: Final = mutable
         """The fields that a Byzantine sender may forge, as the protocol listed them."""
         self.to: tuple[str, ...] = ()
         self.is_lie = False
+        """Whether the message is forged."""
         self.in_flight = 0
-        """The number of its copies, less those that have arrived."""
+        """The number of its copies that have not arrived yet."""
 
 
 UNLABELLED: Final = -1

@@ -1,9 +1,12 @@
-"""Condenses a kernel's journal into an account of the run, with one line for each broadcast.
+"""Turns the event log of a run of a user's protocol into a short timeline for people to read.
 
-Equal actions of several nodes share a line, and a delivery joins the line of its send. That must
-not change what any node did first. So an event joins a line only if its node appears in no later
-line; otherwise it gets a line of its own. Messages that had no effect anywhere are left out,
-unless they are the first to carry a block.
+The *kernel* (the simulator that ran the protocol) logs every send, delivery, timer and decision in
+its *journal*. The timeline has one ``Line`` for each broadcast or other action. Equal actions of
+several nodes share a line, and a delivery is shown on the line of its send.
+
+Merging must not reorder the events of any one node. So an event joins an earlier line only if its
+node appears in no line after that one. Messages that had no effect are left out, unless they are
+the first to carry a block. A *token* is a client's request, and a *lie* is a forged message.
 """
 
 from __future__ import annotations
@@ -26,10 +29,11 @@ from chainsim.users_protocols.protocol_run.process import Process
 from nodes.byzantine.forging.signed_parts import Layout, parts
 
 MAX_ENTRIES: Final = 20_000
-"""A longer journal is told only from this many entries before its end."""
+"""Only this many entries at the end of the journal are shown."""
 PHASE_FIELDS: Final = ("phase", "step", "stage")
+"""The message fields that usually name a phase of a round, if one message type serves several."""
 MAX_FORGOTTEN: Final = 3
-"""The number of lost attributes that a restart shows, the shortest first."""
+"""The number of a node's attributes whose lost values a restart's line shows, shortest first."""
 
 
 @dataclass
@@ -44,13 +48,14 @@ class _Draft:
 
 
 class Teller:
-    """Tells one run. After ``lines``, its ``notation`` has the names that the account uses."""
+    """Builds the timeline of one run. ``notation`` collects the short names that it gives to blocks
+    and values, and is complete once ``lines`` has returned."""
 
     def __init__(self, kernel: Kernel, length: int | None = None) -> None:
-        """With a ``length``, only the journal's first entries are told."""
+        """With a ``length``, only that many entries at the start of the journal are used."""
         assert kernel.journal is not None
         self._kernel: Final = kernel
-        # The account shows what a boot or a sync leads to, but not the event itself.
+        # The timeline shows what a boot or a disk sync leads to, but not the event itself.
         untold = journal.Booted, journal.Synced
         entries = [entry for entry in kernel.journal[:length] if not isinstance(entry[1], untold)]
         self._entries: Final = entries[-MAX_ENTRIES:]
@@ -58,7 +63,8 @@ class Teller:
         self.notation: Final = Notation(layout, kernel.tokens, Blocks(kernel, self._entries))
         self._drafts: Final[list[_Draft]] = []
         self._last_alike: Final[dict[Line, int]] = {}
-        self._last_of: Final[dict[str, int]] = defaultdict(int)
+        """A line's content -> the number of the last draft with that content."""
+        self._last_line: Final[dict[str, int]] = defaultdict(int)
         """The number of the last line in which each process appears."""
         self._line_of: Final[dict[Message, int]] = {}
         self._timers: Final[dict[str, journal.Expired]] = {}
@@ -67,6 +73,7 @@ class Teller:
         self._position = 0, 0
         """The highest index and round so far."""
         self._parents: Final[dict[str, str]] = {}
+        """The digest of a decided block -> that of its parent."""
         for process, event in self._entries:
             if isinstance(event, journal.Received):
                 self._receivers[event.message].append(process)
@@ -88,14 +95,15 @@ class Teller:
                 draft = self._add(process, Line(action="token", nodes=()))
                 draft.tokens[process.name] = event.token
             elif line := self._other_line(process, event):
-                self._tell(process, replace(line, blocks=self.notation.definitions()))
+                self._add_event(process, replace(line, blocks=self.notation.definitions()))
         for process in self._kernel.processes.values():
             self._mention_timer(process)
         return tuple(map(self._finished, self._drafts))
 
     def _effective_messages(self) -> set[Message]:
-        """The messages that another process received, and those that say the same. A message that
-        only its sender received also counts if that made it store or decide."""
+        """The messages that are worth showing."""
+        # First, those that another process received. A message that only its sender received also
+        # counts, if it made the sender write to disk or decide.
         effective = set()
         handling: Message | None = None
         for process, event in self._entries:
@@ -108,6 +116,7 @@ class Teller:
             elif not isinstance(event, Message | wire.Line):
                 handling = None
 
+        # Second, other senders' messages with the same text, once each, to show all who sent it.
         scratch = self.notation.scratch()
         texts = {
             message: (message.index, message.round, self._text(message, scratch, True))
@@ -120,7 +129,7 @@ class Teller:
                 said.add((message.sender, text))
                 effective.add(message)
 
-        # A block that reached nobody still counts at its author.
+        # Third, the first message to carry each block, even if it reached no other process.
         carried: set[str] = set()
         for _, event in self._entries:
             if isinstance(event, Message):
@@ -131,6 +140,8 @@ class Teller:
         return effective
 
     def _text(self, message: Message, notation: Notation, omits_labels: bool) -> str:
+        """Format a message. With ``omits_labels``, fields that repeat its index or round are left
+        out."""
         labels = dict.fromkeys(TERM_FIELDS, message.round) | dict.fromkeys(
             INDEX_FIELDS, message.index
         )
@@ -138,38 +149,42 @@ class Teller:
         return notation.message(message.kind, document, labels if omits_labels else {}, message.id)
 
     def _add(self, process: Process, line: Line) -> _Draft:
-        """Put a process's action into an equal line if the order allows it, or else a new one."""
+        """Add ``process`` to the last equal line, if that keeps its events in order, or else to a
+        new line. Returns that line's draft."""
         line = replace(line, blocks=line.blocks + self.notation.definitions())
         number = self._last_alike.get(line, -1)
-        if number < self._last_of[process.name] or process.name in self._drafts[number].nodes:
+        if number < self._last_line[process.name] or process.name in self._drafts[number].nodes:
             number = self._last_alike[line] = len(self._drafts)
             self._drafts.append(_Draft(line))
-        self._last_of[process.name] = number
+        self._last_line[process.name] = number
         self._drafts[number].nodes.append(process.name)
         return self._drafts[number]
 
-    def _tell(self, process: Process, line: Line) -> None:
-        """Add a line without a message. One that resets ordered links concerns every process,
-        because a message that was told before it could not arrive after it."""
+    def _add_event(self, process: Process, line: Line) -> None:
+        """Add a line for an event that is no message.
+
+        On ordered links, a crash, restart or reset drops the messages in flight. No later delivery
+        may then be merged into an earlier line, so the line counts as involving every process."""
         resets_links = self._kernel.is_ordered and line.action in ("crash", "restart", "reset")
         concerned = [*self._kernel.processes.values()] if resets_links else [process]
-        for each in concerned:
-            self._mention_timer(each)
-        self._last_of[process.name] = max(self._last_of[each.name] for each in concerned)
+        for other in concerned:
+            self._mention_timer(other)
+        self._last_line[process.name] = max(self._last_line[other.name] for other in concerned)
         self._add(process, line)
-        for each in concerned:
-            self._last_of[each.name] = self._last_of[process.name]
+        for other in concerned:
+            self._last_line[other.name] = self._last_line[process.name]
 
     def _mention_timer(self, process: Process) -> None:
-        """Tell a timer that has sent nothing of note, if a step asked for just that timer."""
+        """Add a line for the process's expired timer, if no message has shown it. A timer that only
+        expired along with others, and not by a step of its own, is left out."""
         expired = self._timers.pop(process.name, None)
         if expired is not None and expired.is_alone:
             subject = self.notation.text(expired.timer)
             self._add(process, Line(action="timer", nodes=(), subject=subject))
 
     def _message_line(self, action: Any, message: Message) -> Line:
-        """A line with a message. The margin gives its labels, if it has any and the run
-        has not gone on."""
+        """Build the line for a message. Its index and round go into the line's own fields, for the
+        margin, unless the message states no round or belongs to an earlier one."""
         position = max(self._position[0], message.index), message.round
         is_current = message.is_labelled and position >= self._position
         if is_current:
@@ -186,7 +201,7 @@ class Teller:
         timer = self.notation.text(expired.timer) if expired else ""
         draft = self._add(process, replace(self._message_line("send", message), timer=timer))
         draft.messages.append(message)
-        self._line_of[message] = self._last_of[process.name]
+        self._line_of[message] = self._last_line[process.name]
 
     def _received(self, process: Process, message: Message) -> None:
         if process.name == message.sender and not process.is_byzantine:
@@ -196,10 +211,10 @@ class Teller:
         is_repeated = number >= 0 and message.sender in self._drafts[number].arrivals.get(
             process.name, ()
         )
-        if number < self._last_of[process.name] or is_repeated:
-            subject = "false " * message.is_lie + (message.kind or "message")
+        if number < self._last_line[process.name] or is_repeated:
+            # The delivery can't join the line of its send, so it goes on a "late" line.
+            subject = ("false " if message.is_lie else "") + (message.kind or "message")
             document = self._kernel.program.document(message.payload)
-            # One class may serve several phases of a round.
             for field_name in PHASE_FIELDS:
                 if field_name in parts(document):
                     subject += f"({field_name}={self.notation.value(document[field_name])})"
@@ -207,16 +222,16 @@ class Teller:
             line = Line(action="late", nodes=(), subject=subject, index=message.index, round=round_)
             line = replace(line, carried=self.notation.blocks_in(document))
             number = self._last_alike.get(line, -1)
-            if number < self._last_of[process.name]:
+            if number < self._last_line[process.name]:
                 number = self._last_alike[line] = len(self._drafts)
                 self._drafts.append(_Draft(line))
             if message.sender not in self._drafts[number].nodes:
                 self._drafts[number].nodes.append(message.sender)
-        self._last_of[process.name] = number
+        self._last_line[process.name] = number
         self._drafts[number].arrivals.setdefault(process.name, []).append(message.sender)
 
     def _other_line(self, process: Process, event: object) -> Line | None:
-        """The line of an event that is no message; None if it isn't told."""
+        """The line for an event that is no message; None if none is left to add."""
         text = self.notation.text
         if isinstance(event, journal.Lied):
             self._lied(process, event)
@@ -247,6 +262,8 @@ class Teller:
         return Line(action="decide", nodes=(), subject=subject, index=decide.index, chain=names)
 
     def _lied(self, liar: Process, lie: journal.Lied) -> None:
+        """Add a line for a forged message (``lie.false``), with the fields in which it differs from
+        the genuine one (``lie.true``). A forgery that no process received is left out."""
         if lie.false not in self._receivers:
             return
         self._mention_timer(liar)
@@ -263,9 +280,10 @@ class Teller:
             else:
                 fields.append(replace(changed, operation=origin))
         self._add(liar, replace(line, fields=tuple(fields)))
-        self._line_of[lie.false] = self._last_of[liar.name]
+        self._line_of[lie.false] = self._last_line[liar.name]
 
     def _losses(self, restart: journal.Restarted) -> tuple[str, ...]:
+        """Describe what a node lost in a restart: unsynced writes, blocks and values in memory."""
         if restart.amnesia:
             return ("its whole disk",)
         value, program = self.notation.value, self._kernel.program
@@ -287,6 +305,7 @@ class Teller:
         return tuple(lost)
 
     def _finished(self, draft: _Draft) -> Line:
+        """Complete a line with its nodes, its deliveries and the addressees that it missed."""
         order = list(self._kernel.processes).index
         missed: set[str] = set()
         for message in draft.messages:

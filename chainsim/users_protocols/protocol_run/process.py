@@ -1,8 +1,8 @@
 """The state that the kernel keeps for one running copy of a validator.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *twin* is a second copy of a Byzantine validator, and a *trial* tries
-events on a copy of a node.
+The *kernel* is the small simulator that runs a user's consensus protocol without a ledger or
+clients. It normally has one ``Process`` for each validator. A Byzantine validator may get a second
+one, its *twin*, which has the same id and so can send conflicting messages.
 """
 
 from __future__ import annotations
@@ -26,26 +26,28 @@ class Process(NodeRules):
         super().__init__(run, id_, is_byzantine=is_byzantine)
         self.name: Final = name
         self.bit: Final = 1 << place
-        """Stands for the process in a set that is a bit mask."""
+        """The process's bit, for sets of processes that are stored as bit masks."""
         self.instance: Instance | None = None
         """None while the process is down."""
         self.boots = 0
         self.disk = Disk()
         self.timers: Final[dict[str, tuple[int, int]]] = {}
-        """The time and the serial number of each running timer."""
+        """Timer name -> (due time, serial number), for the running timers."""
         self.expiries: Final[list[tuple[tuple[int, int], str]]] = []
-        """A heap of those pairs with the timers' names. It keeps timers that no longer run."""
+        """A heap of ((due time, serial number), name). Stale entries are removed lazily."""
         self.loopback: Final[deque[Message]] = deque()
         """An honest node's messages to itself, which are never lost or late."""
         self.links: Final[dict[str, deque[Message]]] = {}
-        """With ordered links: by honest peer, the messages under way on each open connection."""
+        """If links keep their order: honest peer -> the messages in flight on that connection."""
         self.index = 0
         self.round = 0
-        """The latest position that the node has named. It labels messages that name no round."""
+        """The latest log index and round that the node has stated, for messages that state none."""
         self.last_state: dict[str, Any] = {}
-        """The node's attributes when it last crashed, if the kernel keeps a journal."""
+        """The node's attributes at its last crash; kept only if the run is logged for a
+        timeline."""
         self.uncopyable = ""
-        """The attribute that first kept a trial from copying the node."""
+        """The name of an attribute that made it impossible to copy the node; empty if none did. The
+        search makes such copies to try out events."""
 
     @property
     def first_timer(self) -> str:

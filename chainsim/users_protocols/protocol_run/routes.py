@@ -1,9 +1,9 @@
-"""Finds where the messages of a finished run went, and counts them.
+"""Finds which messages of a finished run arrived, were lost or are still in flight.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *turn* is one event at a node with the node's answer. A *lie* is a
-forged message, and a *twin* is a second copy of a Byzantine validator. After the listed steps, a
-*healthy network* continues the run.
+The run is one of a user's consensus protocol alone, without a ledger or clients. It first follows a
+list of *steps*, such as "deliver this message". A message from that phase that never arrives counts
+as lost. Then a *healthy* phase without losses follows, so a message from that phase that has not
+arrived is still in flight. A ``Turn`` records one event at a node, and what the node did in reply.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from chainsim.users_protocols.protocol_run.turns import Turn
 from consensus.declaring.external import Packet, packet_type
 
 NO_STEP: Final = "no step delivers it"
-"""The cause of a message's loss."""
+"""The only cause of loss in such a run, as the summary words it."""
 
 
 def type_of(message: Message) -> str:
@@ -28,7 +28,7 @@ def type_of(message: Message) -> str:
 
 
 class Routes:
-    """Says where the messages of a run went. The trace and the counts both rest on it."""
+    """The receivers and fates of a run's messages, for its trace and its message counts."""
 
     def __init__(self, turns: Sequence[Turn], first_healthy_step: int) -> None:
         self._turns: Final = turns
@@ -40,13 +40,14 @@ class Routes:
                 self._arrivals[turn.event.message].append(turn.process.name)
 
     def receivers(self, message: Message) -> list[str]:
-        """The processes to which a message is sent. A twin is among them only if the message
-        reaches it. The same holds for every receiver of a lie."""
+        """The processes to which a message was addressed, and any others that it reached, such as
+        a Byzantine validator's second process. For a forged message, only those that it reached."""
         addressed = () if message.is_lie else message.to
         return list(dict.fromkeys((*addressed, *self._arrivals[message])))
 
     def copies(self, turn: Turn) -> Iterator[tuple[Message, str]]:
         """Yield each message that enters the network in a turn, once for each receiver."""
+        # A ``Lied`` event injects the forged message ``event.false``.
         sent = [turn.event.false] if isinstance(turn.event, journal.Lied) else turn.actions
         for message in sent:
             if not isinstance(message, Message):
@@ -57,7 +58,7 @@ class Routes:
                     yield message, receiver
 
     def is_lost(self, turn: Turn, message: Message, receiver: str) -> bool:
-        """Whether a copy never arrives. One of the healthy network is merely still under way."""
+        """Whether the message was sent before the healthy phase and never reached ``receiver``."""
         return receiver not in self._arrivals[message] and turn.step < self._first_healthy_step
 
     def counts(self) -> MessageCounts:

@@ -1,4 +1,8 @@
-"""Sends light observers false or incomplete headers, receipts and balances."""
+"""Sends light observers false or incomplete headers, receipts and balances.
+
+A *light observer* doesn't execute blocks. It asks validators for results and verifies their proofs,
+so it should reject every one of these forgeries.
+"""
 
 from __future__ import annotations
 
@@ -61,6 +65,7 @@ class FalseProofs(Rewriter):
         if SHAPE not in self.attacker.options.changes:
             return [self.attacker.sign(draws.pick(forgeries)(message))]
         if isinstance(message, ReceiptProof) and message.first < message.through:
+            # Answer for the first block only, so that the observer has to ask again for the rest.
             first = tuple(
                 receipt for receipt in message.receipts if receipt.height == message.first
             )
@@ -76,16 +81,16 @@ class FalseProofs(Rewriter):
         states = (*proof.states[:-1], msgspec.structs.replace(last, state=state))
         return msgspec.structs.replace(proof, states=states)
 
-    def _other_root(self, place: int, answer: Headers) -> Message:
-        """Alter the state root of one header: the first (a fork), or the last."""
+    def _other_root(self, index: int, answer: Headers) -> Message:
+        """Alter the state root of the header at ``index``: 0 for the first, -1 for the last."""
         if not answer.headers:
             return answer
         headers = list(answer.headers)
-        header = decoded(headers[place], HEADERS)
+        header = decoded(headers[index], HEADERS)
         if header is None:  # another behaviour has garbled it
             return answer
         root = digest_of("lie", header.state_root)
-        headers[place] = encode(msgspec.structs.replace(header, state_root=root))
+        headers[index] = encode(msgspec.structs.replace(header, state_root=root))
         return msgspec.structs.replace(answer, headers=tuple(headers))
 
     def _short(self, answer: Headers) -> Message:

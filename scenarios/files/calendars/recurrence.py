@@ -50,7 +50,8 @@ class Period(NamedTuple):
     start: datetime
     end: datetime
     has_two_dates: bool
-    """Whether its start is written as midnight UTC, when the market is still in the day before."""
+    """Whether the start is written as midnight UTC, at which time the market's own date is still
+    that of the day before. Either date may then be meant."""
 
 
 def _is_utc_midnight(value: object) -> bool:
@@ -121,7 +122,7 @@ class Timing:
         raise ValueError(f"has {value} in place of a date")
 
     def _is_written_day(self, value: date) -> bool:
-        """Whether a time stands for its date, which no time zone changes."""
+        """Whether ``value`` is the midnight UTC of an all-day event, and so means just its date."""
         return self._has_whole_days and _is_utc_midnight(value)
 
     def _local(self, value: date) -> datetime:
@@ -131,26 +132,27 @@ class Timing:
         return self._wall_clock(self._market, value)
 
     def periods(self, replaced: Iterable[date]) -> Iterator[Period]:
-        """Yield each occurrence, except EXDATEs and ``replaced`` ones."""
+        """Yield each occurrence, except those in EXDATE and those that another event replaces."""
         excepted = [*replaced, *self._dates("EXDATE")]
         # A date without a time names the occurrence on that day in the market's zone.
         skipped = {self._local(day).date() for day in excepted}
-        for written, length in self._starts():
-            start = self._local(written)
+        for as_written, length in self._starts():
+            start = self._local(as_written)
             if start.date() in skipped:
                 continue
-            if self._is_written_day(written):
+            if self._is_written_day(as_written):
                 end = start + length
             else:
-                end = self._wall_clock(self._market, written + length)
-            is_earlier = self._wall_clock(self._market, written).date() < written.date()
-            yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(written))
+                end = self._wall_clock(self._market, as_written + length)
+            is_earlier = self._wall_clock(self._market, as_written).date() < as_written.date()
+            yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(as_written))
 
     def disputed_rules(self) -> Iterator[str]:
-        """Describe both readings of each yearly rule that leaves its month or weekday open.
+        """Yield a warning for each yearly rule that calendar programs read in two different ways.
 
-        RFC 5545, section 3.3.10, takes the missing part from DTSTART, and so do some programs.
-        Others, among them dateutil, repeat the event in every month or on every day of the week.
+        Such a rule leaves its month or weekday open. RFC 5545, section 3.3.10, takes the missing
+        part from DTSTART. dateutil, and so chainsim, instead repeats the event in every month or on
+        every day of the week.
         """
         first = self._first
         for rule in listed(self._event, "RRULE"):
@@ -245,11 +247,11 @@ class Timing:
         day_after = last.date() + timedelta(1)
         # Midnight in a zone east of UTC (up to UTC+14) is 10:00 UTC or later on the day before.
         # Without a zone, such an end may or may not include the next day's occurrence.
-        unknown = (
+        depends_on_zone = (
             until.tzinfo and not (self._event_zone or self._market) and time(10) <= last.time()
         )
         on_eve = (day_after.month, day_after.day) == (self._first.month, self._first.day)
-        if unknown and on_eve and last.time() < time(23, 59):
+        if depends_on_zone and on_eve and last.time() < time(23, 59):
             raise WithRemedy(
                 "repeats until a time of day, whose date depends on the time zone: "
                 'write UNTIL as a date, or add an option like timezone = "Asia/Karachi"'

@@ -34,7 +34,7 @@ MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
 EXPANSION: Final = 10
 MAX_ROWS: Final = 50_000
-"""The maximum number of rows; ``FileTable.file`` gives the higher limits of logs and latencies."""
+"""The maximum number of rows. Some kinds of file, such as logs, are allowed a multiple of it."""
 MAX_COLUMNS: Final = 2_000
 MAX_CELLS: Final = 2_000_000
 """The maximum number of cells in a sheet, including empty ones."""
@@ -68,7 +68,7 @@ class Remedy(StrEnum):
     OPTION = "correct or remove that option"
 
     def unless_stated(self, cause: Exception) -> Remedy:
-        """The remedy for an error that quotes ``cause``: none if ``cause`` already states one."""
+        """This remedy, or none if the message quotes a ``cause`` that gives its own advice."""
         return Remedy.STATED if isinstance(cause, WithRemedy) else self
 
 
@@ -103,7 +103,7 @@ class SheetRow(msgspec.Struct, frozen=True, gc=False):
     unclosed: bool = False
     """Whether the last cell opens a quotation that is never closed."""
     formats: tuple[str, ...] = ()
-    """In a workbook, the number formats that divide or contain text, by column."""
+    """Each cell's number format in a workbook, if that scales the value or adds text; else ""."""
     merged: tuple[int, ...] = ()
     """The indexes of the cells that are merged with the cell above, and repeat it."""
     indents: tuple[int, ...] = ()
@@ -128,7 +128,7 @@ class Sheet(msgspec.Struct, frozen=True):
 
 
 def file_bytes(path: Path, times: int = 1) -> bytes:
-    """Read a file of at most ``times`` * ``MAX_BYTES`` bytes. Raises ``FileError``."""
+    """Read a file of at most ``times`` (up to 8) * ``MAX_BYTES`` bytes. Raises ``FileError``."""
     limit = MAX_BYTES * min(times, 8)
     try:
         if not path.is_file():
@@ -153,6 +153,7 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
 END_OF_FILE: Final = "\x1a"
 """The mark with which DOS programs end a text."""
 _JSON: Final = re.compile(r'[\s\[]*+\{\s*("[^"\n]*"\s*:|\})|\s*+\[[\s\[]*+(["\]]|[\d.-]+\s*,)')
+"""Matches the beginning of a JSON text. ``_JSON_END`` matches a last line that looks like JSON."""
 _JSON_END: Final = re.compile(r'[]}],?$|" ?:')
 
 
@@ -188,21 +189,22 @@ def decoded(
     data: bytes, encoding: str | None = None, warn: Callable[..., None] | None = None
 ) -> str:
     """Decode text, and ``warn`` if its encoding is an ambiguous guess. Raises ``FileError``."""
+    # A byte order mark overrides the stated encoding. Zero bytes reveal UTF-16 or UTF-32.
     known = by_mark(data) or encoding or by_zeros(data)
     if known:
         return _decoded_as(data, known)
     try:
         return data.decode("utf-8")
     except UnicodeDecodeError:
-        pages = guessed_pages(data)
-    if not pages:
+        code_pages = guessed_pages(data)
+    if not code_pages:
         raise FileError(
             'the file\'s encoding is unknown; set one, like encoding = "cp1252"',
             remedy=Remedy.STATED,
         )
     if warn:
-        doubt_encoding(data, pages, warn)
-    return data.decode(pages[0])
+        doubt_encoding(data, code_pages, warn)
+    return data.decode(code_pages[0])
 
 
 def _decoded_as(data: bytes, encoding: str) -> str:
@@ -289,7 +291,7 @@ def trimmed(text: str) -> str:
 
 
 def _has_footnote(text: str) -> bool:
-    """Whether a number has a raised or circled mark, which NFKC would make a digit or a scale."""
+    """Whether a number has a footnote mark, as in "100²". NFKC would turn that into "1002"."""
     marks = re.findall(r"(?:(?<=\d)|(?<=\d[ .,]))[^ -~]|[^ -~](?= ?\d)", text)
     # Unicode categories: No and Nl are other numerals, Lm is a raised letter, and So a symbol.
     kinds = set(map(unicodedata.category, marks))
@@ -319,7 +321,7 @@ def same(one: Cell, other: Cell) -> bool:
 
 
 def folded(cell: Cell) -> str:
-    """Normalise a cell by removing letter case and spaces, for comparisons by ``where``."""
+    """A cell without letter case and spaces, as the row filter ``where`` compares it."""
     text = trimmed(str(cell)).upper().replace("İ", "I")  # Turkish has two pairs of the letter i
     return "".join(text.casefold().split())
 
@@ -383,7 +385,8 @@ def typed(value: object) -> Cell:
 
 
 def _without_noise(value: float) -> Cell:
-    """A float rounded to a spreadsheet's 15 digits, unless that would lose digits of an amount."""
+    """Remove floating-point noise by rounding to 15 digits, as a spreadsheet shows a number. A
+    large amount stays exact if rounding would lose real digits."""
     exact, shown = Decimal(repr(value)), Decimal(format(value, ".15g"))
     if not exact.is_finite():
         return "#NUM!"

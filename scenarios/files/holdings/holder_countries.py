@@ -1,15 +1,14 @@
 """Sets each holder's country from a file of opening balances or a list of participants.
 
-A party that already has a country keeps it, so that a scenario can ask what would happen if a
-holder in the file lived elsewhere.
+A country that the scenario already states for a party overrides the file. A user can thus ask what
+would happen if a holder lived elsewhere, without editing the data.
 
-A blank cell takes ``genesis.country``, if that is set. Otherwise, as with "N/A" or "#N/A", a new
-holder's country is unknown. The option ``where`` compares spellings, not countries, so "Poland"
-doesn't select "PL".
+For a holder that the file introduces, a blank cell means ``genesis.country``. If that is not set,
+or the cell is a placeholder such as "N/A", the holder's country is unknown.
 
-Releases up to 0.14.0 did not read countries. A file that they accepted must keep its result, so the
-column is recognised by its header only where they refused the file (see ``country_column``). In all
-other cases, the file's summary says how to have the column read.
+Releases up to 0.14.0 ignored countries, and a file that they accepted must keep its result. So the
+column is not always detected by its header (see ``country_column``). If it is left unread, the
+import's summary tells the user which option reads it.
 """
 
 from __future__ import annotations
@@ -46,10 +45,12 @@ _MAX_COUNTRIES: Final = 50
 
 
 def country_column(options: Reading) -> Column:
-    """The description of the column of countries, with the headers by which it is recognised.
+    """Describes the column of countries, including the headers by which it is detected.
 
-    It has none under schema 1, with the option ``meanings = { "*" = "ignore" }``, or if ``where``
-    filters by it. The column is then read only with ``columns = { country = "Country" }``.
+    Detection is off wherever an older release would have accepted the file and ignored the column:
+    in scenarios of file format 1, with the option ``meanings = { "*" = "ignore" }``, and for a
+    header that the row filter ``where`` uses. ``columns = { country = "Country" }`` still selects
+    it.
     """
     headers: tuple[str, ...] = ()
     if options.is_strict and not options.ignores_rest:
@@ -69,9 +70,10 @@ def assign_countries(
     *,
     is_export: bool = False,
 ) -> None:
-    """Give each record's holder the record's country. ``created`` has the parties that this file
-    added, and ``is_export`` says that chainsim wrote it. Raises ``FileError`` for an unknown
-    country, and for a holder to which the file gives two."""
+    """Write the countries in ``table`` into the genesis. ``holders`` has the party of each row.
+
+    ``created`` has the parties that this file added, and ``is_export`` says that chainsim wrote the
+    file. Raises ``FileError`` for an unknown country, or for a holder with two countries."""
     if "country" not in table.headers:
         _advise_on_unread(table, options)
     if not table.column("country"):
@@ -85,8 +87,9 @@ def assign_countries(
         first_lines.setdefault(holder, record.line)
         if holder in countries or holder not in directory.parties or directory.country_of(holder):
             continue
-        # A blank cell leaves the choice to genesis.country. Without that setting, a built-in
-        # market would count a new holder as domestic, which the file doesn't say.
+        # The file gives this holder no country. Record "unknown" for a placeholder, and for a blank
+        # cell without genesis.country. Otherwise the holder would be taken for a resident of the
+        # built-in market's country.
         is_unknown = "country" in record.cells or not directory.genesis.has_country
         if default != UNKNOWN_COUNTRY or (is_unknown and holder in created):
             countries[holder] = default
@@ -97,7 +100,7 @@ def assign_countries(
 def _stated_countries(
     holders: list[str], table: Table, codes: dict[str, str], options: Reading, *, is_export: bool
 ) -> dict[str, str]:
-    """The countries that the cells give to parties without one. Raises ``FileError``."""
+    """Holder -> its country in the file, for holders that have none yet. Raises ``FileError``."""
     directory = options.directory
     countries: dict[str, str] = {}
     lines: dict[str, int] = {}
@@ -150,7 +153,7 @@ def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]
             continue
         name = _country_text(cell, options)
         if is_export and _EXPORTED_CODE.fullmatch(name):
-            # A ledger accepts any two capitals, and in its export "NA" is no "not available".
+            # chainsim's own export has the ledger's codes, so "NA" can only mean Namibia.
             codes[cell.text] = name
         elif name.upper() == _NAMIBIA:
             codes[cell.text] = _NAMIBIA
@@ -174,8 +177,7 @@ def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]
 
 
 def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: Reading) -> None:
-    """Say in one warning how cells such as "T.C." were read, which are codes only without their
-    punctuation."""
+    """Warn that ``cells`` were read as country codes by dropping punctuation, as "T.C." is "TC"."""
     readings = []
     for cell in cells:
         code = codes[cell.text]
@@ -199,15 +201,15 @@ def _country_text(cell: CellEntry, options: Reading) -> str:
 
 
 def _unknown_countries(cells: list[CellEntry], options: Reading) -> FileError:
-    """The error for the first cell of each unknown country."""
+    """Build one error that lists all unknown countries; ``cells`` has the first cell of each."""
     first, *others = cells
     text = _problem_of(_country_text(first, options))
     if not first.line:
         return FileError(f"defaults.country is the {text}", remedy=Remedy.OPTION)
     labels = dict.fromkeys((cell.text for cell in cells[:_MAX_COUNTRIES] if cell.line), OPEN)
     question = OptionNeeded(text, first.line, first.column, names=labels)
-    if further := [f"{quoted(cell.text)} (line {cell.line})" for cell in others if cell.line]:
-        question.details.append(f"also unknown: {listed(further, _MAX_COUNTRIES)}")
+    if also_unknown := [f"{quoted(cell.text)} (line {cell.line})" for cell in others if cell.line]:
+        question.details.append(f"also unknown: {listed(also_unknown, _MAX_COUNTRIES)}")
     question.details.append('a country is a name, an ISO 3166 code like "DE", or "unknown"')
     question.examples = [{"names": dict.fromkeys(labels, "unknown")}]
     return question
@@ -219,13 +221,14 @@ def _problem_of(name: str) -> str:
     if codes := possible_countries(name):
         meanings = " or ".join(f"{known[code]} ({code})" for code in codes)
         return f"ambiguous country {quoted(name)}, which may be {meanings}"
-    # A mark such as "S/D" is too short to resemble a name other than by chance.
+    # A text as short as "S/D" would resemble a country's name only by chance, so it gets no hint.
     is_short = sum(map(str.isalpha, name)) <= _LONGEST_CODE
     return f"unknown country {quoted(name)}{'' if is_short else typing_hint(name, known.values())}"
 
 
 def _note_countries(first_lines: dict[str, int], options: Reading) -> None:
-    """Count the holders in each country, and give the first line of each holder that has none."""
+    """Add to the summary the number of holders in each country, and list the holders without one.
+    ``first_lines`` maps each holder to the line on which it first appears."""
     directory = options.directory
     counts = Counter[str]()
     unknown, unstated = [], []
@@ -253,7 +256,7 @@ def _advise_on_unread(table: Table, options: Reading) -> None:
     text = f"the column {quoted(header)} is not read, so all new holders count as domestic "
     text += "if the genesis has a country; to read it"
     if _selects_rows(header, options):
-        # The header's entry in `meanings` may be the one that selects the rows.
+        # The row filter may refer to this header through `meanings`, so suggest another option.
         setting = {"columns": {"country": header}}
     else:
         setting = {"meanings": {header: "country"}}

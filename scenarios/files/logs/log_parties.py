@@ -1,8 +1,9 @@
-"""Decides which party of a log's row pays or delivers, and adds the parties that are new.
+"""Decides who pays whom in each row of an imported log of payments or trades.
 
-The direction follows from the headers (Payer, Seller), from the amount's sign, or from the row's
-*side*: a cell such as "debit" or "buy". The columns of payer and payee must use the same kind of
-name, such as BICs.
+Names that the scenario doesn't know can be added as new parties. The direction follows from the
+headers (Payer, Seller), from the amount's sign, or from the row's *side*: a cell such as "debit" or
+"buy". If it stays unclear, ``OptionNeeded`` asks the user to set an option of the import. Such a
+message ends in mid-sentence, because the suggested option is appended to it.
 """
 
 from __future__ import annotations
@@ -29,19 +30,20 @@ _OF_PAYMENTS: Final = {
     **dict.fromkeys(("c", "cr", "credit", "crdt", "in"), False),
 }
 _GIVES: Final = _OF_TRADES | _OF_PAYMENTS
-"""Maps the word for a side to whether the party ``from`` pays or delivers. ``_OF_TRADES`` lacks
-"debit" and "credit", which in a trade may refer to the cash or to the securities."""
+"""These tables map the word for a side to True if the party in the column ``from`` pays or
+delivers. ``_OF_TRADES`` lacks "debit" and "credit", which there could mean cash or securities."""
 
 
 def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     """Match the names in a log to parties and accounts, and add the unknown ones.
 
-    A new party gets the role in ``defaults.role`` and two empty accounts. Without that option, the
-    workload's validation reports the name. Return name -> id for the names that the workload could
-    not resolve by itself, such as those of nodes.
+    An unknown name becomes a party with two empty accounts if the option ``defaults.role`` gives it
+    a role; otherwise it leads to an error, here or when the workload is validated. The result maps
+    names to ids, but leaves out the names that the workload can look up in the genesis by itself.
     """
-    directory, role, created = options.directory, options.defaults.get("role"), []
-    before, ids = directory.ledger_names(), {}
+    directory, role = options.directory, options.defaults.get("role")
+    before = directory.ledger_names()
+    created, ids = [], {}
     _question_namesakes(named, options)
     for name in dict.fromkeys(named):
         is_account = name in directory.accounts and name not in directory.parties
@@ -54,7 +56,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
                 account = account_id(id_, str(options.parent.get(option, usual)))
                 directory.add_account(account, owner=id_)
         elif not directory.is_complete:
-            continue  # the refused file may declare this party
+            continue  # an earlier file was refused, and it may have declared this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
             hint = typing_hint(name, directory.parties)
             text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
@@ -99,19 +101,20 @@ class Sides:
         self._options: Final = options
         self.has_sides: Final = self._check_sides()
         has_buys = any(cell.value in ("B", "b") for cell in table.column("side"))
-        # "S" means "sent" or the German "Soll" (debit), unless a "B" for "buy" shows that it is
-        # "sell".
+        # In a payment, "S" means "sent" or the German "Soll" (debit). But if the column also has
+        # "B" for "buy", then "S" means "sell", which is no side of a payment.
         self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})
         self.direction = ""
-        """A note on the way in which securities go, if only the headers show it."""
+        """A note for the summary, set if the direction of securities was inferred from headers."""
 
     def _check_sides(self) -> bool:
         """Whether the ``side`` column says which of a row's two parties pays or delivers."""
         headers, mapped = self._table.headers, self._options.columns
-        is_own = words(headers.get("from", "")) in OWN
-        if {"side", *WAYS} & {*mapped, *self._options.defaults} or (is_own and "side" in headers):
+        # A header such as "Participant" doesn't tell whether that party pays or is paid.
+        is_vague = words(headers.get("from", "")) in OWN
+        if {"side", *WAYS} & {*mapped, *self._options.defaults} or (is_vague and "side" in headers):
             return True
-        if is_own and "from" not in mapped and not self._options.negative:
+        if is_vague and "from" not in mapped and not self._options.negative:
             text = f'"{headers["from"]}" may pay or be paid; if it always pays or delivers'
             raise OptionNeeded(text, columns={"from": headers["from"]})
         return False
@@ -119,33 +122,35 @@ class Sides:
     def parties(self, record: Record, *, has_securities: bool, is_trade: bool) -> tuple[str, str]:
         """A row's (paying or selling party, receiving or buying party)."""
         cells, headers = record.cells, self._table.headers
-        one = "seller" if "seller" in cells and (has_securities or "from" not in cells) else "from"
-        other = "buyer" if "buyer" in cells and (has_securities or "to" not in cells) else "to"
-        for key, usual in ((one, "seller"), (other, "buyer")):
+        # Choose the two columns: "seller" and "buyer" for securities, else "from" and "to".
+        has_seller = "seller" in cells and (has_securities or "from" not in cells)
+        giver = "seller" if has_seller else "from"
+        taker = "buyer" if "buyer" in cells and (has_securities or "to" not in cells) else "to"
+        for key, usual in ((giver, "seller"), (taker, "buyer")):
             if key not in cells:
                 raise FileError(
                     f'"{headers.get(key) or headers.get(usual, key)}" is empty', record.line
                 )
-        pair = cells[one], cells[other]
-        if one == "seller" and not has_securities:
+        pair = cells[giver], cells[taker]
+        if giver == "seller" and not has_securities:
             if "quantity" in headers and "asset" in cells:
                 raise FileError("the row has a seller, but its quantity is missing", record.line)
             text = "the row has a seller, but its quantity is missing; for trades, name its column "
             text += "with columns.quantity; only if no securities move, and it is a "
             text += "payment by "
-            text += f'"{headers.get(other, other)}"'
-            sides = {"from": other, "to": one, one: one, other: other}
+            text += f'"{headers.get(taker, taker)}"'
+            sides = {"from": taker, "to": giver, giver: giver, taker: taker}
             raise OptionNeeded(text, record.line, columns=self._columns(sides))
-        is_clear = one not in headers or not has_securities or words(headers[one]) in DELIVERS
-        if one == "from" and has_securities and not is_clear and not self.has_sides:
+        is_clear = giver not in headers or not has_securities or words(headers[giver]) in DELIVERS
+        if giver == "from" and has_securities and not is_clear and not self.has_sides:
             text = f'"{headers["from"]}" may be the buyer or the seller of a trade; if it is the '
             text += "seller, swap buyer and seller in this mapping; if it is the buyer, who pays"
             sides = {key: key for key in SIDES if key in self._options.columns}
-            sides |= {"buyer": one, "seller": other}
+            sides |= {"buyer": giver, "seller": taker}
             raise OptionNeeded(text, record.line, columns=self._columns(sides))
-        if has_securities and not self.has_sides and one in headers and other in headers:
-            self.direction = f'securities go from "{headers[one]}" to "{headers[other]}"'
-        if one == "from" and not self._gives(
+        if has_securities and not self.has_sides and giver in headers and taker in headers:
+            self.direction = f'securities go from "{headers[giver]}" to "{headers[taker]}"'
+        if giver == "from" and not self._gives(
             record, has_securities=has_securities, is_trade=is_trade
         ):
             pair = pair[::-1]
@@ -173,14 +178,16 @@ class Sides:
         return gives
 
     def _side(self, cell: CellEntry, known: dict[str, bool]) -> str:
-        """A cell's side. An entry in ``names`` for trades leaves payments alone, and vice versa."""
+        """A cell's side, as translated by the option ``names``. A translation into a side that is
+        not ``known`` for this kind of row, such as "sell" for a payment, is ignored."""
         side = words(names.renamed(cell, self._options))
         return words(cell.value) if side in _GIVES and side not in known else side
 
     def _sides_needed(
         self, cell: CellEntry, known: dict[str, bool], *, has_securities: bool
     ) -> OptionNeeded:
-        """The question about the unknown sides of all rows with securities, or of all others."""
+        """Builds the error that asks the user to translate unknown sides. It covers either all rows
+        with securities or all rows without, according to ``has_securities``."""
         rows = (record.cells for record in self._table.records if "side" in record.cells)
         cells = [row["side"] for row in rows if ("quantity" in row) == has_securities]
         labels = {str(entry.value): entry for entry in cells}

@@ -22,7 +22,7 @@ from scenarios.workload.market import Market
 
 
 def idle_limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
-    """Yield a warning for each limit, in ``rules`` or a ``restrict``, that binds no party."""
+    """Yield a warning for each limit on holders that applies to none of the scenario's parties."""
     # A `market` workload generates random parties, which aren't known here.
     draws_parties = any(isinstance(workload, Market) for workload in scenario.workload)
     if draws_parties or not RuleSet(rules_version(scenario)).holder_limits:
@@ -46,7 +46,8 @@ def idle_limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
 
 
 def _stated_limits(context: Context) -> Iterator[tuple[str, str, str]]:
-    """Yield (place, series, field) for each limit that the scenario sets."""
+    """Yield each limit as (where it is set, in the warning's words; the series; the limit's
+    field)."""
     for id_, definition in context.definitions().items():
         for field in definition.series.rules.limits:
             yield "the rules", id_, field

@@ -1,8 +1,9 @@
 """Fills in the times that a scenario's workloads leave out, such as ``start`` and ``stop``.
 
-The fields' own defaults assume a short simulated day that is always open. If the market has opening
-hours, they are moved into those hours. This happens in the parsed TOML, so the loaded scenario
-states them like any other time, and a saved copy of it plans the same.
+A *workload* is a table that generates transactions. The defaults of its time fields assume a short
+simulated day in which the market is always open. If the scenario has opening hours, the defaults
+must be moved into those hours. This module writes them into the parsed TOML, so that a saved copy
+of the scenario states them explicitly and sends its transactions at the same times.
 """
 
 from __future__ import annotations
@@ -39,10 +40,11 @@ SENDING_TIMES: Final = {
 """For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
-def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> None:
-    """Default the ``start`` of each daily workload to 0, if ``is_meant`` is true for its path."""
+def start_at_zero(document: dict[str, Any], applies_to: Callable[[str], bool]) -> None:
+    """Default the ``start`` of daily workloads to 0. ``applies_to`` selects the workloads by their
+    path in the document, such as "workload[0]"."""
     for path, table in placed_tables(document, "workload"):
-        if table.get("kind") in DAILY and is_meant(path):
+        if table.get("kind") in DAILY and applies_to(path):
             table.setdefault("start", "0s")
 
 
@@ -53,17 +55,19 @@ def stop_at_end(document: dict[str, Any]) -> None:
             table.setdefault("stop", document["duration"])
 
 
-def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
-    """Fill in the workloads' omitted times, in place, to suit the opening hours ``text``.
+def fill_in(document: dict[str, Any], hours: str, days: DayGrid) -> None:
+    """Fill in the workloads' omitted times, in place, to suit ``hours``, such as "09:00-17:00".
 
-    A default time counts from the opening. Hours that are shorter than the default day shrink it.
+    A default time counts from the market's opening. If the market is open for less than the default
+    length of a day, the default times are scaled down in proportion.
     """
     try:
-        parse_hours(text)
-    except UnitError:  # the conversion reports it
-        text = ALL_DAY
-    opens_us, closes_us = OpeningHours(text, days.day_us, days.openings_us).of_day(0)
-    usual_us, offset_us = Calendar().day, OpeningHours(text, days.day_us).of_day(0)[0]
+        parse_hours(hours)
+    except UnitError:  # a later stage of loading reports it
+        hours = ALL_DAY
+    opens_us, closes_us = OpeningHours(hours, days.day_us, days.openings_us).of_day(0)
+    usual_us = Calendar().day  # the default length of a day
+    offset_us = OpeningHours(hours, days.day_us).of_day(0)[0]  # from a day's start to its opening
 
     def after(since_us: int, kind: str, name: str) -> str:
         """A time as text: ``since_us`` plus the default of a field, scaled down to short hours."""

@@ -1,8 +1,9 @@
-"""Rewrites the amounts of verbs, such as "Rs 5 crore", in the plain notation that the planner
-reads.
+"""Converts the amounts that a user writes in a verb, such as "Rs 5 crore", to *plain notation*.
 
-A *verb* is an action such as ``pay``, in a file or typed into a running network. An amount that
-could be misread is always an error here, even if the file's format would only warn of it elsewhere.
+A *verb* is an action such as ``pay``, written in a scenario or typed into a running network. Plain
+notation is a number and an asset's id, such as "50000000.00 PKR"; later stages read nothing else.
+An ambiguous amount is always an error in a verb, although older scenario files get only a warning
+for one in other places.
 """
 
 from __future__ import annotations
@@ -36,7 +37,8 @@ def amounts_of(names: Names, *, comma_thousands: bool = False) -> TypedAmounts:
 
 
 def plain_amount(amounts: TypedAmounts, typed: str, field: str) -> str:
-    """An amount as ``Names.money`` reads it. Raises ``VerbError``."""
+    """Convert the amount ``typed`` in a verb's ``field`` to plain notation. A weight of metal is
+    only validated. Raises ``VerbError`` if the amount is invalid or ambiguous."""
     try:
         text = amounts.plain(typed)
         if text == typed and (doubt := amounts.doubt(text)):
@@ -55,8 +57,8 @@ def plain_verb(amounts: TypedAmounts, verb: Verb) -> Verb:
 
 
 def price_warning(names: Names, verb: Verb) -> str:
-    """A warning if a verb, whose amounts are plain, issues debt at a price far from 100; else
-    ""."""
+    """Return a warning if the verb issues debt at a price that is implausible per 100 of face
+    value; otherwise "". The verb's amounts must be in plain notation."""
     if verb.issue is None or verb.price is None:
         return ""
     series = names.series.get(names.money(verb.issue, "issue").asset)

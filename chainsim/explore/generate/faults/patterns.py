@@ -2,7 +2,10 @@
 
 The patterns are power cuts while files are compacted, losses of messages in the first views, and
 validators that leave one after another. A ``Mangle`` fault drops the messages that it selects, and
-``at=1`` means from the first microsecond. ``cast`` has the validators and the length of a time-out.
+``at=1`` means from the first microsecond. Probabilities are in parts per million (ppm).
+
+A ``Stream`` supplies random numbers. A ``Cast`` describes the scenario's validators, protocol and
+time-out. A ``Draw`` bundles both with what has been drawn for the run so far.
 """
 
 from __future__ import annotations
@@ -30,13 +33,14 @@ from scenarios.faults.network import Mangle
 from scenarios.support.rng import PPM, Stream
 
 OFTEN: Final = 1
-"""``disk.rewrite_after`` in runs with outages: files may be compacted at every checkpoint."""
+"""The value of ``disk.rewrite_after`` for runs with power cuts; it compacts at every checkpoint."""
 OUTAGE_CHANCE: Final = 60_000
 """Probability (ppm) that a run has power cuts during compaction."""
 _CHECKPOINTS: Final = 4
-"""The latest checkpoint that a power cut may wait for, chosen for a run of ``explore-base``."""
+"""A power cut waits for at most this many checkpoints, which suits the length of a search's
+runs."""
 _TIMEOUTS: Final = 8
-"""The number of time-outs for which writes still tear after the last timed fault may begin."""
+"""Torn writes go on for this many time-outs after the latest possible start of another fault."""
 VIEWS: Final = (2, 4)
 """Minimum and maximum number of initial views with message loss."""
 RIVALS_CHANCE: Final = 300_000
@@ -63,8 +67,7 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
         return []
     lasts_us = last_beginning_us(cast, model) + _TIMEOUTS * cast.timeout_us
     faults: list[Fault] = [TornWrite(nodes=cast.ids, at=1, for_=lasts_us)]
-    # Sometimes drop CHECKPOINTs for a while, so that the rewritten files are not replaced again
-    # soon.
+    # Sometimes drop CHECKPOINTs for a while, so that no new checkpoint replaces the files again.
     if stream.chance(PPM // 2) and cast.protocol.links != "ordered":
         begins = When(event="checkpoint-stable", count=stream.between(1, len(cast.ids) * 2))
         length_us = cast.timeout_us * stream.between(1, 6)
@@ -86,7 +89,8 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
 
 
 def phases(protocol: Declaration) -> tuple[str, ...]:
-    """Return the message types that a round may lose, with votes weighted triple."""
+    """The message types from which a round's lost type is picked. Votes are listed three times, to
+    make them likelier than the proposal and the last message of a view change."""
     proposal, *votes = protocol.agreement
     return (*votes * 3, proposal, *protocol.moves[-1:])
 
@@ -124,8 +128,8 @@ def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fau
     A few validators prepare a block in view 0, and miss view 1. There the others prepare another,
     and perhaps some decide it. The leader of view 2 must then hear from both groups.
 
-    With ``gap``, only that slot is hit in view 0. All validators prepare the later ones, so view 1
-    fills the slot with a null batch, and one validator decides that.
+    With ``gap``, a sequence number, only that slot suffers losses in view 0. All validators prepare
+    the later slots, so view 1 fills the gap with a null batch, which one validator then decides.
     """
     stream, ids, votes = draw.stream, draw.cast.ids, draw.cast.protocol.agreement[1:]
 
@@ -150,10 +154,10 @@ def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fau
 
 
 def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
-    """Occasionally make honest validators leave one after another, until four remain.
+    """Occasionally make honest validators leave one after another, down to the minimum of four.
 
-    The ledger must refuse or defer the last departure (PBFT rule 28). A set of four first gains a
-    member. The Byzantine validators in ``draw`` stay within f of the smallest set.
+    The last departure would leave fewer than four, so the ledger must refuse or defer it (PBFT rule
+    28). If there are only four at first, one is added. Byzantine validators never exceed f.
     """
     kinds = tuple(kind for kind in LEAVING if kind in drawn_kinds(draw.model))
     if not kinds or not stream.chance(DEPARTURE_CHANCE):

@@ -1,12 +1,17 @@
-"""Draws transactions of any type from their schemas, with values from a ledger's present state.
+"""Generates random transactions that have a good chance of being accepted by the ledger.
 
-``probing`` tries these candidates out, and sends the interesting ones. The ledger's state consists
-of *entries*, each under a key such as ("account", "bank-a/cash"): a *kind*, followed by *names*. A
-field refers to the kind that its own name ends in, so ``cash_account`` gets the name of an account.
+The module ``probing`` tries these candidates out, and sends the interesting ones. A transaction is
+built from the types and names of its fields, so a new transaction type needs no code here.
 
-Only the types and names of fields, and the table of who may send what (roles.csv), are used, so a
-new transaction type needs no code here. Unlike ``fields``, this module aims at transactions that
-the ledger accepts.
+The ledger's state consists of *entries*, each under a key such as ("account", "bank-a/cash"): a
+*kind*, followed by *names*. A field refers to the kind that its own name ends in, so the field
+``cash_account`` gets the name of an existing account. Values come preferably from three sources:
+
+- the *target*, the one entry that the transaction should refer to;
+- the *focus*, a few entries whose names and amounts are worth reusing;
+- the *model*, an earlier transaction from which fields are copied.
+
+Probabilities are in tenths. A value that is repeated in the argument of ``pick`` is more likely.
 """
 
 from __future__ import annotations
@@ -57,13 +62,16 @@ class Candidates:
         """The values that ``learn`` has seen, by the name of their field."""
         self._focus: list[tuple[str, Any]] = []
         """The (field name, value) pairs in the entries that ``aim_at`` chose."""
-        self._type, self._last, self._copies = "", "", 0
-        """The state of the present draw: the transaction's type, the name that was picked last, and
-        the chance (in tenths) that a field is copied from the model."""
-        self._unnamed: list[str] = []
+        # The remaining attributes describe the transaction that is being generated.
+        self._type = ""
+        self._last = ""
+        """The name that was picked for the previous field."""
+        self._copy_tenths = 0
+        """The probability that a field is copied from the model."""
+        self._unused_names: list[str] = []
         """The names in the target's key that the transaction doesn't use yet."""
         self._related: list[str] = []
-        """The names that the transaction has so far, and the names in their entries."""
+        """The names that the transaction uses so far, and the names stored in their entries."""
 
     def learn(self, value: object) -> None:
         """Remember a struct's field values, for reuse in generated fields of the same name."""
@@ -78,8 +86,9 @@ class Candidates:
     def draw(self, type_: str, target: Key, model: Draft | None) -> Draft | None:
         """Generate a ``type_`` transaction that probably refers to the ledger entry ``target``, and
         copies some fields from the transaction ``model``. None if its fields are inconsistent."""
-        self._type, self._unnamed, self._copies = type_, list(target[1:]), self._stream.pick((4, 7))
-        self._related, self._last = [], ""
+        self._type, self._related, self._last = type_, [], ""
+        self._unused_names = list(target[1:])
+        self._copy_tenths = self._stream.pick((4, 7))
         try:
             return self._signed(self._struct(struct_type(tx.BODIES[type_]), model and model.body))
         except ValueError:
@@ -89,15 +98,16 @@ class Candidates:
         """Choose signers with suitable roles for a transaction, preferring its own parties."""
         pick, genesis = self._stream.pick, self._preview.genesis
         rows = _ROWS[self._type]
-        row = pick((rows[0], pick(rows)))
+        row = pick((rows[0], pick(rows)))  # the first row at least half of the time
         parties = genesis.parties
         permitted = [party.id for party in parties if party.role in row.initiators]
         permitted = permitted or [party.id for party in parties]
         related = [name for name in self._related if name in permitted]
-        sender = pick(related if related and self._in_ten(9) else permitted)
-        if not row.co_signers and self._in_ten(8):
+        sender = pick(related if related and self._chance(9) else permitted)
+        if not row.co_signers and self._chance(8):
             return Draft(sender, body)
-        # If the row names no party's role, try the parties involved, authorities and validators.
+        # If no party has the co-signers' role, try the parties involved, authorities and
+        # validators.
         signers = [party.id for party in parties if party.role == row.co_signers] or [
             party.id
             for party in parties
@@ -105,7 +115,7 @@ class Candidates:
             or party.role in AUTHORITIES
             or party.id in genesis.committee
         ]
-        cosigners = tuple(id_ for id_ in signers if id_ != sender and self._in_ten(9))
+        cosigners = tuple(id_ for id_ in signers if id_ != sender and self._chance(9))
         return Draft(sender, body, cosigners)
 
     def _struct(self, type_: inspect.StructType, model: object) -> Any:
@@ -114,13 +124,13 @@ class Candidates:
         for field in type_.fields:
             old, kind = getattr(model, field.name, None), kind_of(self._type, field.name)
             names = self._assets() if field.name == "amount" else self._preview.names[kind]
-            # A field that could name the target is never copied.
-            is_aimed = any(unused in names for unused in self._unnamed)
-            if old and not is_aimed and self._in_ten(self._copies) and _fits(field.type, old):
+            can_name_target = any(unused in names for unused in self._unused_names)
+            may_copy = old and not can_name_target
+            if may_copy and self._chance(self._copy_tenths) and _fits(field.type, old):
                 values[field.name] = old
                 for name, value in leaves(field.name, old):
                     self._relate(kind_of(self._type, name), value)
-            elif field.required or self._in_ten(8 if old or is_aimed else 3):
+            elif field.required or self._chance(8 if old or can_name_target else 3):
                 values[field.name] = self._value(field.type, field.name, old)
         return type_.cls(**values)
 
@@ -128,14 +138,15 @@ class Candidates:
         """Generate a value for the field ``name``; ``old`` is the model's value, if any."""
         pick, kind = self._stream.pick, kind_of(self._type, name)
         match type_:
-            # A string with a pattern, or of a kind without entries, refers to no existing entry.
+            # A string with a pattern is a new id or a code. Like a string of a kind that has no
+            # entries, it can't name an existing entry.
             case inspect.StrType() if type_.pattern or not self._preview.names[kind]:
                 fresh = f"P{self._stream.bits(20)}"
-                return fresh if name == "id" and self._in_ten(9) else self._reused(name, fresh)
+                return fresh if name == "id" and self._chance(9) else self._reused(name, fresh)
             case inspect.StrType():
                 return self._name(kind)
             case inspect.StructType() if type_.cls is tx.Money:
-                return tx.Money(asset := self._among(self._assets()), self._amount(asset))
+                return tx.Money(asset := self._pick_name(self._assets()), self._amount(asset))
             case inspect.StructType():
                 return self._struct(type_, old)
             case inspect.IntType():
@@ -143,12 +154,12 @@ class Candidates:
             case inspect.UnionType():
                 return self._value(type_.types[0], name, old)
             case inspect.VarTupleType():
-                olds = old if old and isinstance(old, tuple) else (None,) * pick((1, 1, 2))
-                return tuple(self._value(type_.item_type, name, item) for item in olds)
+                items = old if old and isinstance(old, tuple) else (None,) * pick((1, 1, 2))
+                return tuple(self._value(type_.item_type, name, item) for item in items)
             case inspect.LiteralType():
                 return pick(type_.values)
             case inspect.BoolType():
-                return self._in_ten(8)
+                return self._chance(8)
             case inspect.DateType():
                 day = self._preview.get(kinds.DAY)
                 today = day.date if day else self._preview.genesis.first_business_day
@@ -160,24 +171,24 @@ class Candidates:
     def _name(self, kind: str) -> str:
         """Pick the name of a ledger entry of ``kind``, usually not the previous field's name."""
         names = self._preview.names[kind]
-        others = {name: None for name in names if name != self._last} if self._in_ten(7) else names
-        self._last = self._among(others or names)
+        others = {name: None for name in names if name != self._last} if self._chance(7) else names
+        self._last = self._pick_name(others or names)
         self._relate(kind, self._last)
         return self._last
 
-    def _among(self, names: dict[str, None]) -> str:
+    def _pick_name(self, names: dict[str, None]) -> str:
         """Pick one of ``names``, preferring those related to the targeted ledger entries."""
-        for name in self._unnamed:
-            if name in names and self._in_ten(8):
-                self._unnamed.remove(name)
+        for name in self._unused_names:
+            if name in names and self._chance(8):
+                self._unused_names.remove(name)
                 return name
-        near = [name for name in self._related if name in names] if self._in_ten(6) else []
-        if not near and self._in_ten(7):
+        near = [name for name in self._related if name in names] if self._chance(6) else []
+        if not near and self._chance(7):
             near = [value for _, value in self._focus if type(value) is str and value in names]
         return self._stream.pick(near or list(names))
 
     def _relate(self, kind: str, name: object) -> None:
-        """Mark as related a name, the names in its entry, and its accounts if it is a party."""
+        """Add to ``_related`` a name, the names stored in its entry, and a party's accounts."""
         if isinstance(name, str):
             entry = self._preview.get((kind, name))
             self._related.append(name)
@@ -193,16 +204,15 @@ class Candidates:
         pick, get = self._stream.pick, self._preview.get
         series = get((kinds.SERIES, asset))
         unit: int = series.denomination if series else pick((1, 10**4, 10**7))
-        if self._in_ten(4):
+        if self._chance(4):
             return unit * pick((1, 1, 2, 3, 5))
         balances = (get((kinds.BALANCE, account, asset)) for account in self._related)
         balance = next(filter(None, balances), NO_BALANCE)
         exact = [balance.free, balance.frozen, balance.free + balance.frozen, balance.total]
         if balance.pledged:
             exact.append(balance.total - balance.pledged)
-        if not balance.total or self._in_ten(3):
-            # Fields whose names lack "_" have no unit suffix, such as "_us", so they may be
-            # amounts.
+        if not balance.total or self._chance(3):
+            # Times and rates have a suffix such as "_us", so only names without "_" are amounts.
             exact = [value for name, value in self._focus if type(value) is int and "_" not in name]
         # Hit the amount exactly, or miss it by one unit.
         return max(unit, pick(exact or [0]) + unit * pick((0, 0, 1, -1)))
@@ -211,21 +221,23 @@ class Candidates:
         """Generate an amount, a time (``_us``), a rate in ten-thousandths (``_e4``) or a count."""
         pick, now_us = self._stream.pick, self._preview.block.time_us
         if type_.le == MAX_AMOUNT:
-            return self._amount(self._among(self._preview.names[kinds.SERIES]))
+            return self._amount(self._pick_name(self._preview.names[kinds.SERIES]))
         if name.endswith("_us"):
             later = [time_us for time_us in self._times_us if time_us >= now_us]
+            # Aim at a coming block's time, or just before it; half of the time at one of the next
+            # 8.
             return pick(later[: pick((8, None))]) + pick((-1, 0, 0))
         if name.endswith("_e4"):
             return self._reused(name, 10**6) * pick((97, 100, 100, 103)) // 100
-        return self._reused(name, 1) if self._in_ten(6) else pick((1, 1, 2, 3))
+        return self._reused(name, 1) if self._chance(6) else pick((1, 1, 2, 3))
 
     def _reused(self, name: str, default: T) -> T:
         """Pick a value seen earlier in a field called ``name``, or occasionally ``default``."""
-        values = [value for field, value in self._focus if field == name] if self._in_ten(7) else []
+        values = [value for field, value in self._focus if field == name] if self._chance(7) else []
         picked = self._stream.pick(values or self._known[name] or [default])
-        return picked if type(picked) is type(default) and self._in_ten(9) else default
+        return picked if type(picked) is type(default) and self._chance(9) else default
 
-    def _in_ten(self, tenths: int) -> bool:
+    def _chance(self, tenths: int) -> bool:
         """Return True with a probability of ``tenths`` in ten."""
         return self._stream.bits(10) * 10 < tenths * 1024
 
@@ -254,7 +266,8 @@ def kinds_named_by(type_: str, cls: type | None = None) -> frozenset[str]:
 
 
 def _fits(type_: inspect.Type, value: object) -> bool:
-    """Whether ``value`` may be copied into a field of ``type_``; never for a new entry's id."""
+    """Whether ``value`` may be copied into a field of ``type_``. A string field with a pattern is
+    never copied, because it may be the id of a new entry."""
     match type_:
         case inspect.UnionType():
             return _fits(type_.types[0], value)

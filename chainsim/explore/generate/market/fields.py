@@ -1,9 +1,9 @@
 """Varies one field of a transaction, at any depth, within or just beyond what its schema allows.
 
-``disorder`` and ``extremes`` send the results to a ledger, to test how it handles almost valid
-transactions. Only the field's type and name are used, so a new field or transaction needs no code
-here. A name that ends in ``_us`` is a time in microseconds, and one in ``_e4`` a number in
-ten-thousandths.
+The generators ``disorder`` and ``extremes`` send the results to a ledger, to test how it handles
+almost valid transactions. Only the field's type and name are used, so a new field or transaction
+needs no code here. A name that ends in ``_us`` is a time in microseconds, and a name that ends in
+``_e4`` is a number in ten-thousandths.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ from scenarios.syntax.conversion import struct_type
 S = TypeVar("S", bound=msgspec.Struct)
 
 MAX_INTEGER: Final = 2**62
-"""The bound of an integer field that states none."""
+"""The upper bound for an integer field whose schema has none."""
 MAX_DECIMAL_E4: Final = 10**16
-"""The bound of an ``_e4`` field that states none. A saved script can't state a larger decimal."""
+"""The same bound for ``_e4`` fields. A larger decimal could not be saved in a scenario file."""
 
 
 @lru_cache(maxsize=1 << 12, typed=True)
@@ -79,7 +79,7 @@ class Fields:
         self._stream: Final = stream
         self._times_us: Final = tuple(times_us)
         self._seen: Final[defaultdict[tuple[str, type], list[Any]]] = defaultdict(list)
-        """Values by field name and type; the name "" has those of all fields."""
+        """(field name, type) -> the values seen. The name "" collects the values of all fields."""
         for name, value in (leaf for sample in samples for leaf in leaves("", sample)):
             self._seen[name, type(value)].append(value)
             self._seen["", type(value)].append(value)
@@ -146,8 +146,9 @@ class Fields:
         """Pick a value seen in a field called ``name``, or sometimes in any field of the same type.
         Return ``default`` if there is none, or if ``use_default`` is set."""
         kind = type(default)
-        values = (not self._one_in(4) and self._seen[name, kind]) or self._seen["", kind]
-        return self._stream.pick(values) if values and not use_default else default
+        candidates = [] if self._one_in(4) else self._seen[name, kind]
+        candidates = candidates or self._seen["", kind]
+        return self._stream.pick(candidates) if candidates and not use_default else default
 
     def _items(self, type_: inspect.Type, name: str, items: list[Any]) -> tuple[Any, ...]:
         """Change a list in one way: insert, delete, repeat or vary an item, or reverse the

@@ -1,12 +1,14 @@
-"""Takes the single steps of a *directed run*, which steers a consensus protocol towards a fork.
+"""The basic moves of a *directed run*, a search that steers a consensus protocol towards a fork.
 
-The *kernel* runs the nodes. The driver makes it deliver messages, fire timers and restart nodes,
-and pools the messages that result. The *group* is the validators that can currently exchange
-messages. A *token* is a client's request, *gossip* only forwards tokens or asks for a status, and a
-``ValueSet`` is a bit mask of proposed values.
+The *kernel* is the simulator that runs the nodes. The driver makes it deliver messages, fire timers
+and restart nodes, and queues the messages that result. The search partitions the network: the
+*group* is the set of validators that can currently talk to each other, and other messages are held
+back. A *token* is a client's request. *Gossip* is a message that only forwards tokens or asks for a
+status. A ``ValueSet`` is a bit mask of proposed values.
 
-The driver distinguishes two sorts of timer. A *poll* restarts itself and changes no state, like a
-heartbeat. A *time-out* makes its node act, usually by leaving the round.
+The driver learns to tell two sorts of timer apart, and notes them in the ``ProtocolProfile``. A
+*poll* restarts itself and changes no state, like a heartbeat. A *time-out* makes its node act,
+usually by leaving the round.
 """
 
 from __future__ import annotations
@@ -31,17 +33,18 @@ class Driver(MessagePool):
         self.last_index = 1
         """A node that has decided this index gets no further token, so that runs stay short."""
         self._polls: Final[dict[tuple[str, str], list[Message]]] = {}
-        """The messages of the last poll, by process and timer; the timer "" has forwarded tokens.
-        They would undo the partitions' effect, so they arrive only when a group is idle."""
+        """(process, timer) -> the messages that this poll last sent; the timer "" stands for gossip
+        that forwards tokens. Such messages would quickly repair what the partitions have achieved,
+        so they are kept here until the group is idle and ``release_polls`` is called."""
         self._delivered: Final[set[Hashable]] = set()
         self._slow_disks: Final[list[Process]] = []
         self._collected = 0
         """The number of the kernel's sent messages that ``take_sent`` has returned."""
         self._last_token = 0
         self._tokens: Final[dict[str, tuple[int, int]]] = {}
-        """The number of each process's last token, and its boots at that time."""
+        """Process -> (the number of its last token, how often it had booted by then)."""
         self._last_offers: Final[dict[str, tuple[int, int, int]]] = {}
-        """The boots, term and decisions of each process when it last got a token as a leader."""
+        """Process -> its (boots, term, decided index) when it last got a token as a leader."""
         self.collect()
 
     @property
@@ -49,14 +52,15 @@ class Driver(MessagePool):
         return self.kernel.judge.has_failed or self.kernel.is_spent
 
     def take_sent(self) -> list[Message]:
-        """Return the messages of the last steps, which the caller then sends or drops."""
+        """Return the messages sent since the last call, for the caller to queue or drop."""
         self._sync()
         sent = self.kernel.sent[self._collected :]
         self._collected += len(sent)
         return sent
 
     def collect(self, cause: ValueSet = 0) -> None:
-        """Send the messages of the last steps. ``cause`` has the values of the triggering event."""
+        """Queue the messages sent since the last call. ``cause`` is the set of proposed values that
+        the triggering event was about, which helps to tell what these messages are about."""
         self._send_all(self.take_sent(), cause)
 
     def _send_all(self, messages: list[Message], cause: ValueSet = 0) -> None:
@@ -79,8 +83,8 @@ class Driver(MessagePool):
             self.progress += 1
 
     def release_polls(self, *, everything: bool) -> None:
-        """Queue the group's last resends for the members that have missed them. With
-        ``everything``, queue them for all members, together with the last gossip."""
+        """Queue the messages of the group's last polls, except gossip, for the members that have
+        not received them. With ``everything``, queue all of them for all members."""
         names = [process.name for process in self.members]
         start = len(self.queue)
         for (name, _), messages in self._polls.items():
@@ -93,7 +97,8 @@ class Driver(MessagePool):
             self.queue[start:] = filter(self._is_new, self.queue[start:])
 
     def release_current(self) -> None:
-        """Queue the held-back messages between members, from the slowest member's round on."""
+        """Queue the held-back messages within the group, except those of rounds that every member
+        has left."""
         first_round = min(self.rounds[process.name] for process in self.members)
         for envelope in self.held_back:
             message = envelope.message
@@ -106,13 +111,13 @@ class Driver(MessagePool):
         return self._delivery_key(envelope) not in self._delivered
 
     def _delivery_key(self, envelope: Envelope) -> Hashable:
-        """A key that is equal for deliveries that tell a receiver the same since its last boot."""
+        """A key that is equal for two deliveries if the second tells its receiver nothing new."""
         message = envelope.message
         process = self.active[envelope.receiver]
         return process.name, process.boots, message.id, phase_of(message), self.values_of(message)
 
     def reset_links(self) -> None:
-        """Drop the messages on the group's ordered links, since they would precede all new ones."""
+        """Drop the messages in flight on the group's FIFO links, which would block newer ones."""
         for process in self.members:
             for peer in self.members:
                 if process.links.get(peer.id) and not self.has_ended:
@@ -127,8 +132,8 @@ class Driver(MessagePool):
         return min(names, key=process.timers.__getitem__, default="")
 
     def expire_late(self, process: Process) -> bool:
-        """Advance the clock to a process's next time-out, and then call ``expire``. Each poll that
-        is due earlier thus expires once, and not many times."""
+        """Advance the clock to a process's next time-out, and then call ``expire``. Jumping there
+        lets a poll that is due earlier expire only once, instead of once per period."""
         if name := self.next_time_out(process):
             self.kernel.now_us = max(self.kernel.now_us, process.timers[name][0])
         return self.expire(process)
@@ -141,8 +146,9 @@ class Driver(MessagePool):
             return False
         sent = self.take_sent()
         is_unchanged = before == (process.term, process.disk.writes, process.decided)
-        # Beginning a round is a change too. A known poll is exempt, since it may just forward a
-        # later round's certificate, unless the protocol has shown no other timer for time-outs.
+        # Sending the first message of a new round also counts as a change. But a known poll may
+        # just forward a later round's certificate, so it is exempt once a real time-out has been
+        # seen.
         if not (self.profile.is_poll(name) and self.profile.time_out_timers):
             is_unchanged &= not any(self.begins_round(message) for message in sent)
         # A timer that starts itself again and changes nothing only polls or resends.
@@ -167,8 +173,8 @@ class Driver(MessagePool):
     # Restarts and disks
 
     def restart(self, process: Process, *, amnesia: bool = False) -> None:
-        """Boot a process again. A node with a mempool gets its token again, as its client would
-        resend it."""
+        """Restart a process; with ``amnesia``, it loses its disk. A node with a mempool then gets
+        its token again, because a client would resend it."""
         if self.has_ended:
             return
         self.kernel.restart(process, amnesia=amnesia)
@@ -192,18 +198,20 @@ class Driver(MessagePool):
                 self._slow_disks.append(process)
 
     def _sync(self) -> None:
+        """Finish the delayed disk syncs that nodes are waiting for."""
         for process in self._slow_disks:
             while isinstance(process.instance, NodeInstance) and process.instance.is_waiting:
                 if self.has_ended or not self.kernel.sync(process):
                     break
 
-    # Tokens, which are submitted as the interface for external protocols prescribes
+    # Tokens
 
     def offer_token(self, process: Process, *, to_followers: bool = False) -> bool:
         """Give a process a token of its own if it can use one, and return whether it got one.
 
-        A mempool gets one whenever it has none. Any other node gets one in each term in which it
-        leads, and after each decision; with ``to_followers``, also once as a follower.
+        A node with a mempool gets one whenever it has no undecided one. A node without a mempool
+        gets one in each term in which it leads, and after each decision. With ``to_followers``, it
+        also gets one after each boot, even if it doesn't lead.
         """
         kernel = self.kernel
         if process.decided >= self.last_index or process.instance is None or self.has_ended:
@@ -222,7 +230,7 @@ class Driver(MessagePool):
             number = self._last_token = self._last_token + 1
         self._tokens[process.name] = number, process.boots
         kernel.submit(process, number)
-        # Forwarded tokens would make all proposals alike.
+        # Keep back the gossip. If every node had every token, no two proposals would conflict.
         sent = self.take_sent()
         self._polls[process.name, ""] = [message for message in sent if self.is_gossip(message)]
         others = [message for message in sent if not self.is_gossip(message)]

@@ -1,9 +1,12 @@
 """Sums up what the faults cost: the value that failed or was late, and the extra liquidity needed.
 
-``comparison/harm.py`` has decided which part of each late or failed settlement (a *row*) is due to
-the faults. Here those parts are converted to one currency and added up. Harm is a party's *own* if
-that party was absent when it had to send; otherwise it is harm *on others*. Value *escaped* if it
-settled although an authority's order, such as a freeze, stops it in the run without faults.
+``comparison/harm.py`` has compared each settlement (a *row*) with the same run without faults, to
+find the part that is late or failed because of the faults. Here those parts are converted to one
+currency and added up.
+
+If a party misses a payment because it was down itself, the harm is its *own*. All other harm is *on
+others*. Value has *escaped* if it settled although an authority's order, such as a freeze, blocks
+it in the run without faults.
 """
 
 from __future__ import annotations
@@ -50,7 +53,7 @@ class _Tally:
         self.assets: Final = set[str]()
 
     def add(self, row: Movement, worth: Fraction, *, is_own: bool) -> None:
-        """Count the faults' part of one row."""
+        """Add ``worth``, the part of a row's value that the faults have harmed."""
         if row.outcome in ("open", "unpaid"):
             # It can still settle, and its payer will need the liquidity then.
             self.is_unsettled = True
@@ -87,7 +90,7 @@ class _Tally:
 def impacts(
     table: SettlementTable, requests: Requests, scenario: Scenario, valuation: Valuation
 ) -> tuple[Impact, ...]:
-    """The impact in the home currency, and in each other affected asset that has no rate to it."""
+    """One impact in the home currency, and one for each affected asset that can't be converted."""
     away = _absences(requests, scenario)
     # The home currency always has an impact, so that "no harm" differs from "not compared".
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
@@ -112,6 +115,8 @@ def impacts(
             tally.assets.add(asset)
             tally.escaped += valuation.worth(minor or 0, asset)
 
+    # The simulator holds some steps back until a delayed order has arrived. Those had no chance to
+    # escape, so the escaped value is only a lower bound.
     for _, _, row in waits_for_orders(scenario, requests, table):
         for account in row.blocked_by:
             for asset, _ in row.by_asset(account, row.value(account), valuation):
@@ -153,10 +158,11 @@ def _is_own(
     steps: Sequence[RequestRow],
     away: Mapping[str, Spans],
 ) -> bool:
-    """Whether a row's payer had to send it, and was away between its planned time and its due time
-    or earlier end. In a trade, either side counts.
+    """Whether the harm to a row is its sender's own: that party was away at some point between the
+    planned time of sending and the deadline (or the row's end, if earlier).
 
-    Unsold bonds and late coupons are never the payer's own, so they always count as harm on others.
+    The sender is the payer, or in a trade either side. If the payer doesn't send the transaction,
+    as with coupons and bonds that stay unsold, the harm is always on others.
     """
     step = row.plan.settling_request(steps)
     if step is None or step.plan is None:

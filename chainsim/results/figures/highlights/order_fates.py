@@ -1,8 +1,8 @@
 """Finds out why an authority's order, such as a freeze, did not stop a settlement.
 
-Value *escapes* an order if it settles with the faults, but is blocked in the run without them. The
-order's *fate* is ``unsent``, ``lifted`` (before the value settled) or ``other``. A *step* is a
-planned transaction.
+An ``Escape`` is value that settled although the order blocks it in the same run without faults. The
+explanation is the order's *fate*: ``unsent`` if the order was never sent, ``lifted`` if it was
+executed but no longer in force when the value settled, and otherwise ``other``.
 """
 
 from __future__ import annotations
@@ -19,32 +19,37 @@ from scenarios.plan.order import body_of
 
 
 def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTable) -> OrderFate:
-    """The fate that all orders behind an escape share, or else ``other``."""
+    """The fate of the order behind ``escape``. ``steps`` are the run's planned transactions; if
+    several of them issue the order, ``unsent`` and ``lifted`` must hold for them all."""
     order = escape.order
     order_steps = [step for step in steps if _cites(step, order.type, order)]
     if order_steps and all(step.sent_us is None for step in order_steps):
         return "unsent"
     if not order_steps or order.type in ("FORCED_TRANSFER", "KEY_RECOVER"):  # nothing lifts these
         return "other"
-    if order.type == "FREEZE":  # with more cash, a payment can also pass a freeze that stands
+    if order.type == "FREEZE":
+        # A payment can pass a freeze that is still in force, if the account has enough other cash.
+        # So "lifted" also requires an UNFREEZE for each FREEZE.
         lifts = [step for step in steps if _cites(step, "UNFREEZE", order)]
         if len(lifts) < len(order_steps):
             return "other"
         order_steps += lifts
-    first_us = min(
+    escaped_us = min(
         row.settled_us or 0
         for row, _, escaped in escaped_rows(table)
         if (row.asset, escaped.family) == (escape.asset, order.family)
     )
-    # The ledger enforces an executed order, so one that came first no longer stood.
+    # The ledger enforces every order in force. So if the order was executed before the first value
+    # escaped, it must have been lifted in between.
     came_first = all(
-        step.succeeded and (step.executed_us or NEVER_US) < first_us for step in order_steps
+        step.succeeded and (step.executed_us or NEVER_US) < escaped_us for step in order_steps
     )
     return "lifted" if came_first else "other"
 
 
 def _cites(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:
-    """Whether a step has this type, and the authority and any reference of ``order``."""
+    """Whether ``step`` is a ``type_`` transaction by the order's authority, about the same order or
+    series. An order without a reference matches every such transaction."""
     if not step.plan or (step.plan.type, step.plan.party) != (type_, order.authority):
         return False
     body = body_of(step.plan)

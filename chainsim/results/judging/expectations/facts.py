@@ -1,9 +1,10 @@
-"""``Facts``, the results of a run that its expectations are compared with, and helpers that build
-the verdict on one expectation, an ``ExpectationLine``.
+"""The results of a run (``Facts``) against which a scenario's ``[expect]`` table is judged.
 
-A test may judge a run before its end. An unmet expectation then gets no verdict if the rest of the
-*plan* may still meet it. The plan lists the transactions to send (*steps*); a *verb*, such as
-``pay``, is a group of steps.
+The verdict on one expectation is an ``ExpectationLine``, for which this module has helpers too.
+
+A test may judge a run before its end. An unmet expectation then gets no verdict if transactions or
+faults that are still to come could meet it. A *step* is one planned transaction, and a *verb* is an
+action such as ``pay`` that consists of several steps.
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""
     ahead: frozenset[str] = frozenset()
-    """The parts of the plan that lie after the time of judging; see ``planned_ahead``."""
+    """The transaction types and fault kinds that are still to come; see ``planned_ahead``."""
     is_mid_run: bool = False
     """Whether a test judges the run before the end of its duration."""
 
@@ -94,19 +95,21 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         if now_us in requests.service.spans(*OUTAGE_STATES):
             return False
         away = {node for node, spans in requests.away.items() if now_us in spans}
-        # A step may be waiting for an absent node without any record of that. So if a node is away,
-        # require that a client which is present has a request under way.
+        # An open step may be waiting for a node that is down, and nothing records that. So while
+        # any node is away, count the run as advancing only if a running client has a request in
+        # flight.
         senders = {row.client for row in requests.open if row.offered_us is not None}
         return not away or bool(senders - away)
 
     def is_under_way(self, row: RequestRow) -> bool:
-        """Whether an unfinished step only needs more time. As for any open request, the checks of
-        liveness decide when the network has taken too long."""
+        """Whether an unfinished step is not blocked, and only needs more time. Whether it has
+        already taken too long is left to the liveness checks."""
         return self._is_advancing and self.roots.of(row).kind != "absent"
 
     def with_steps_under_way(self) -> Facts:
-        """A copy whose ``ahead`` also has the types of the steps that are still under way, if they
-        belong to a verb or have an ``expect_code``."""
+        """Returns a copy in which unfinished steps count as still to come, in ``ahead``. That
+        applies to steps that are under way, and that belong to a verb or state an expected result
+        code."""
         ahead = set(self.ahead)
         for row in self.requests.open if self.requests and self.is_mid_run else ():
             if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
@@ -114,11 +117,12 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return msgspec.structs.replace(self, ahead=frozenset(ahead))
 
     def unless_early(self, expectation: ExpectationLine) -> ExpectationLine:
-        """The line, but without a verdict if it is unmet and the rest of the plan may meet it."""
+        """Returns ``expectation``, but as "not due yet" if it is unmet and more is still to
+        come."""
         return unjudged(expectation, NOT_DUE) if self.ahead and not expectation.ok else expectation
 
     def results(self) -> Iterator[Receipt]:
-        """The receipts, with only one for a request that was decided more than once."""
+        """Yields the receipts, but only one for a request that is in the chain several times."""
         return (
             receipt
             for receipt in self.receipts
@@ -142,7 +146,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 def planned_ahead(scenario: Scenario, plan: Sequence[Submission], now_us: int) -> frozenset[str]:
     """The types of the steps, and the kinds of the faults, that are still to come at ``now_us``.
-    There are some only if a test judges its run half-way, or has saved it then."""
+    The result is empty unless a test judges or saves its run before the end."""
     last_us = last_planned_us(scenario)
     if now_us >= last_us:
         return frozenset()
@@ -166,14 +170,14 @@ def line(
 
 
 def excused(expectation: ExpectationLine) -> ExpectationLine:
-    """The same line, but a miss gives only a warning, and doesn't fail the run."""
+    """Returns a copy in which an unmet expectation is only a warning, and doesn't fail the run."""
     if expectation.ok:
         return expectation
     return msgspec.structs.replace(expectation, ok=True, missed=True)
 
 
 def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
-    """The same line without a verdict: it is neither met nor unmet."""
+    """Returns a copy without a verdict, which shows ``reason`` instead of the measured value."""
     return msgspec.structs.replace(
         expectation,
         ok=True,

@@ -2,8 +2,9 @@
 
 A *row* of the table of settlements is one movement of value between two accounts. An *obligation*
 is a row that a party owes, such as a coupon, and not one that it merely requests, such as a
-transfer. A row's *business* is the deal that it belongs to, such as one offer. The *baseline* is
-the same run without faults. Amounts are minor units, and times microseconds.
+transfer. A row's *business* is the deal that it belongs to, such as one offer with all its orders.
+The *baseline* is the same run without faults. Amounts are in minor units, such as cents, and times
+in microseconds.
 """
 
 from __future__ import annotations
@@ -108,7 +109,7 @@ MINUTES_PER_DAY: Final = 24 * 60
 
 
 class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A row as the run without faults has it, and the difference that the faults made."""
+    """How a row fared in the baseline, and the difference that the faults made."""
 
     effect: Effect | None = None
     cause: Cause | None = None
@@ -120,22 +121,22 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     harm: int | None = 0
     """The part of the row's value that is late or fails only with faults; None if it is unknown."""
     is_shared: bool = False
-    """Whether the row's business lacks some of that value without faults too."""
+    """Whether the row's business loses part of that value in the baseline too."""
     prolonged_by: Cause | msgspec.UnsetType = msgspec.UNSET
-    """For a late row: the absence that explains its whole delay, if ``cause``, which explains why
-    it missed its deadline, is something else."""
+    """Set if a row became late for one reason (``cause``), but the length of its delay is due to
+    another, namely this absence of a party or node."""
     escaped: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
-    """For a row that settled: the order that stops it without the faults."""
+    """Set if the row settled, although this order of an authority blocks it in the baseline."""
 
     def shares(self, outcome: Outcome) -> bool:
-        """Whether a row with this outcome, or its business, is also late or fails without
-        faults."""
+        """Whether the baseline has the same problem as the row, whose outcome with faults is
+        ``outcome``: both fail, both are late, or the row's business loses value in both."""
         has_failed = self.outcome in FAILURES and outcome in FAILURES
         return self.is_shared or has_failed or self.outcome == outcome == "late"
 
     def is_offset(self, outcome: Outcome) -> bool:
-        """Whether a row fails or is late only with faults, yet its business loses less than the
-        row's value, for example because another order took its place."""
+        """Whether the row failed or was late only with the faults, but part of that loss was made
+        up within its business, for example by another order in the same offer."""
         return self.is_shared and self.settled_us is not None and self.outcome != outcome
 
 
@@ -223,14 +224,15 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Timing(msgspec.Struct, frozen=True, kw_only=True):
-    """The deadlines by which settled rows were judged. A row without one can't be late, so it has
-    the outcome ``on-time``, but no output may say so."""
+    """The kinds of deadline that the settled rows had. A row without one gets the outcome
+    ``on-time``, because it can't be late. Reports use this struct to avoid calling it "on time"."""
 
     deadlines: tuple[Deadline, ...] = ()
     without_deadline: int = 0
     """The number of settled rows that had no deadline."""
     longest_delay_us: int | None = None
-    """Their longest time from plan to settlement; None if none of them was planned."""
+    """The longest time from plan to settlement of a row without a deadline; None if none of them
+    was planned."""
 
 
 class Obligations(msgspec.Struct, frozen=True, kw_only=True):

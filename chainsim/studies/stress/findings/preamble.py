@@ -1,7 +1,9 @@
-"""The sentences above a stress test's findings: what was tested, and the harm without outages.
+"""The sentences that introduce a stress test's findings: what was tested, and what goes wrong even
+without an outage.
 
-They also sum up the *remedies*, the settings that the test compares with its first one. ``money``
-is the totals of any run, and serves to format amounts.
+A stress test takes down cities or institutions, one at a time. It may also try *remedies*: changed
+settings, each compared with the original, which is ``findings.remedies[0]``. The argument ``money``
+is used mainly to format amounts.
 """
 
 from __future__ import annotations
@@ -45,7 +47,8 @@ def tested(findings: Findings) -> str:
     length = long_duration(scope.length_us)
     outages = plural(scope.outages, "outage")
     search = ""
-    # ``peaks`` counts the outages whose start a search added to the regular ones.
+    # Besides the regular start times, a search looks for worse ones; ``peaks`` counts those it
+    # kept.
     if scope.peaks:
         search = (
             f"a search tried {plural(scope.starts_tried, 'further start')}, and the worst "
@@ -58,7 +61,7 @@ def tested(findings: Findings) -> str:
 
 
 def without_outage(findings: Findings, money: Money) -> str:
-    """Say what fails or is late anyway, which no finding includes, and what banks then owe."""
+    """Say what fails or is late even without an outage, and what banks then owe overnight."""
     text = _settled_without_outage(findings, money)
     debts = [
         money.spoken(harm.overnight_credit, harm.asset)
@@ -117,7 +120,8 @@ def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
 
 
 def best_remedy(settings: Sequence[Setting], money: Money) -> str:
-    """A title for a test of several remedies: the largest gain, and the values that miss it."""
+    """A headline for a test of several remedies. It names the one that helps most, and the values
+    that help less. ``settings`` begins with the original."""
     if len(settings) < 2:
         return ""
     first, *others = settings
