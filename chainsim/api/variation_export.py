@@ -23,20 +23,18 @@ from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
 from chainsim.support.text.foreign import as_cell
 
-Further = Sequence[dict[str, object]]
-"""The cells that a ranking adds to each run; empty if the runs are not ranked."""
+ExtraCells = Sequence[dict[str, object]]
+"""For each run, the extra columns that a ranking or a capacity search adds; may be empty."""
 
 _NUMBER: Final = r"[0-9]+(\.[0-9]+)?"
 _SIGNED: Final = re.compile(rf"[-+]({_NUMBER}( ?%)?|({_NUMBER} ?(us|ms|s|min|m|h|d|y) ?)+)")
 """Matches a signed number, percentage or duration, which is harmless in a spreadsheet."""
 
 
-def as_csv(rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()) -> str:
+def as_csv(rows: Sequence[RunRow], answer: Capacity | None, extra: ExtraCells = ()) -> str:
     """Formats the results of ``run --vary`` as CSV, one row per run."""
     lines = csv_lines(rows)
-    for line, cells in zip(
-        lines, further if answer is None else search_cells(answer), strict=False
-    ):
+    for line, cells in zip(lines, extra if answer is None else search_cells(answer), strict=False):
         line.update(cells)
     written = io.StringIO()
     writer = csv.DictWriter(written, list(lines[0]), lineterminator="\n")
@@ -45,7 +43,7 @@ def as_csv(rows: Sequence[RunRow], answer: Capacity | None, further: Further = (
     return written.getvalue()
 
 
-def search_cells(answer: Capacity) -> Further:
+def search_cells(answer: Capacity) -> ExtraCells:
     """The cells that a capacity search adds to each of its runs."""
     capacities = {seed.seed: _capacity(seed)["holds_up_to"] for seed in answer.seeds}
     return [
@@ -60,7 +58,7 @@ def _cell(value: object) -> object:
 
 
 def as_json(
-    rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()
+    rows: Sequence[RunRow], answer: Capacity | None, extra: ExtraCells = ()
 ) -> dict[str, object]:
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found.
 
@@ -84,7 +82,7 @@ def as_json(
         for row in rows
     ]
     runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
-    for run, cells in zip(runs, further, strict=False):
+    for run, cells in zip(runs, extra, strict=False):
         run.update(cells)
     if answer is None:
         return {"runs": runs}

@@ -55,7 +55,8 @@ MAX_UNSYNCED: Final = SENDER_LIMIT
 SLICE_US: Final = 10_000
 """Time for which the node handles events before it yields to socket and disk tasks."""
 BETWEEN_MARKS_S: Final = 0.5
-"""Interval between superblock updates. Loss of data synced since the last one goes undetected."""
+"""Interval between updates (*marks*) of the superblock. If a disk loses data that was synced after
+the last update, the next boot can't notice the loss."""
 
 
 class Amnesia(Exception):
@@ -124,20 +125,20 @@ class Driver:
         """Bytes of unhandled messages, by peer."""
         self._outgoing: Final[list[tuple[NodeId, str, bytes]]] = []
         """Messages whose records aren't in the journal's file yet."""
-        self._wakes = trio.Event()
+        self._wake_up = trio.Event()
         """Set when an event may be ready."""
         self._queue_space: Final = trio.lowlevel.ParkingLot()
         """Tasks that wait for space in the ingress queue."""
-        self._writes = trio.Event()
+        self._needs_sync = trio.Event()
         """Set when a write needs an fsync."""
         self._syncs: tuple[int, Flush] | None = None
-        """The fsync under way, with the host's mark for the writes that it covers."""
+        """The fsync under way, as (the host's number for the writes that it covers, the flush)."""
         self._unmarked: Flush | None = None
         """The last fsync, while the superblock doesn't record it yet."""
         self._synced: Final = trio.lowlevel.ParkingLot()
         """Tasks that wait for the next fsync to finish."""
         self._unsynced = 0
-        """The number of events since the last fsync that left writes waiting."""
+        """The number of events handled since the last fsync while writes were waiting for one."""
 
     def clock_us(self, now_us: int) -> int:
         """Converts monotonic time to the node's local clock."""
@@ -208,17 +209,17 @@ class Driver:
 
     def wake(self) -> None:
         """Makes the event loop check its queues and timers again."""
-        self._wakes.set()
+        self._wake_up.set()
 
     async def _idle(self) -> None:
         """Yields to other tasks; if no event is queued, sleeps until woken or a timer is due."""
         if self._ingress.waiting:
             await trio.lowlevel.checkpoint()
             return
-        self._wakes = trio.Event()
+        self._wake_up = trio.Event()
         due_us = self._host.timers.next_us
         with trio.move_on_after(inf if due_us is None else max(0, due_us - self.now_us()) / 1e6):
-            await self._wakes.wait()
+            await self._wake_up.wait()
 
     def _next(self) -> Event | None:
         """The next event, if any: timers first, then consensus messages, then clients' requests."""
@@ -260,8 +261,8 @@ class Driver:
             self._send(effect)
 
     def _claim(self, claim: Claim) -> None:
-        """Hook for subclasses that trace a ``Claim``, which a protocol states for the checks.
-        Deployed nodes don't, because their traces may have gaps."""
+        """Hook for a ``Claim``, in which a protocol tells the checks why it acted. Test drivers
+        trace it. Deployed nodes don't, because gaps in their traces would make the checks fail."""
 
     def _send(self, effect: Send | Broadcast) -> None:
         message, party = effect.message, self._party
@@ -295,7 +296,7 @@ class Driver:
 
     def _write(self, write: Write) -> None:
         self._files.append(write)
-        self._writes.set()
+        self._needs_sync.set()
 
     async def _store(self, work: Callable[[], None], *, slow: bool = True) -> None:
         """Runs a file operation, in a worker thread if ``slow``. Subclasses add retries here."""
@@ -310,8 +311,8 @@ class Driver:
     async def _sync_loop(self) -> None:
         """Fsyncs pending writes, and releases the messages that waited for them."""
         while True:
-            await self._writes.wait()
-            self._writes = trio.Event()
+            await self._needs_sync.wait()
+            self._needs_sync = trio.Event()
             while mark := self._host.sync():
                 flush = self._files.flush()
                 self._syncs = mark, flush
@@ -366,7 +367,8 @@ class Driver:
             self._record(shown)
 
     def _emit(self, item: Effect | TimerKey) -> None:
-        """Traces an effect or a fired timer. An ``Answer`` is a client's news on a request."""
+        """Traces an effect or a fired timer. An ``Answer`` reports a client's request and its
+        fate."""
         if not isinstance(item, Answer):
             self._record(RECORDS[type(item)](self.now_us(), self.id, item))
             if isinstance(item, Milestone) and item.certified is not None:

@@ -1,8 +1,10 @@
-"""Converts the effects that nodes return to trace records, for simulated and real processes alike.
+"""Converts the effects of nodes to records of the run's trace, in simulations and real processes.
 
-An effect that depends on the disk is recorded once all earlier writes are durable, just before the
-messages that wait for the same fsync (PBFT rule 23). So a decision that a crash erased is never
-recorded. ``PROVEN`` covers light observers, which only verify proofs and have no disk.
+A node does no I/O itself. It returns *effects*, which say what to do or what has happened, such as
+``BlockExecuted``. The host that runs the node looks up the record's builder in ``RECORDS``.
+
+If an effect depends on a disk write, the host records it only after the fsync. So the trace never
+shows a decision that a crash has erased.
 """
 
 from __future__ import annotations
@@ -35,7 +37,9 @@ class SignedMessages:
         self._votes: Final = frozenset((protocol.proposal, *protocol.votes, Checkpoint))
         """The message types that are votes; their trace records name the digest voted for."""
         self.view_change: Final = protocol.changes[0] if protocol.prepared else None
+        """The type of the view-change message, if it carries prepared certificates."""
         self._prepared: Final = protocol.prepared
+        """Extracts (stable checkpoint, prepared certificates) from a view-change message."""
 
     def record(self, now_us: int, node: NodeId, message: Message) -> Signed:
         """The ``Signed`` record of a message that ``node`` authored."""
@@ -57,12 +61,12 @@ def _timer_expired(now_us: int, node: NodeId, key: TimerKey) -> TimerExpired:
     return TimerExpired(now_us, node, ":".join(key))
 
 
-def _reached(now_us: int, node: NodeId, effect: Milestone) -> Reached:
+def _reached_record(now_us: int, node: NodeId, effect: Milestone) -> Reached:
     event = effect.event
     return Reached(now_us, node, event, effect.view, effect.sequence, effect.digest, effect.cause)
 
 
-def _executed(now_us: int, node: NodeId, effect: BlockExecuted) -> Executed:
+def _executed_record(now_us: int, node: NodeId, effect: BlockExecuted) -> Executed:
     block = effect.block
     header = block.header
     return Executed(
@@ -79,7 +83,7 @@ def _executed(now_us: int, node: NodeId, effect: BlockExecuted) -> Executed:
     )
 
 
-def _installed(now_us: int, node: NodeId, effect: StateInstalled) -> Installed:
+def _installed_record(now_us: int, node: NodeId, effect: StateInstalled) -> Installed:
     header = effect.header
     return Installed(
         now_us,
@@ -93,23 +97,23 @@ def _installed(now_us: int, node: NodeId, effect: StateInstalled) -> Installed:
     )
 
 
-def _accused(now_us: int, node: NodeId, effect: Report) -> Accused:
+def _accused_record(now_us: int, node: NodeId, effect: Report) -> Accused:
     misbehaviour = effect.misbehaviour
     return Accused(now_us, node, misbehaviour.culprit, misbehaviour.kind, misbehaviour)
 
 
-def _blocks(now_us: int, node: NodeId, effect: BlocksProven) -> Proven:
+def _blocks_record(now_us: int, node: NodeId, effect: BlocksProven) -> Proven:
     header = effect.header
     amounts = effect.proven, effect.skipped
     return Proven(now_us, node, "blocks", header.height, header.hash, amounts=amounts)
 
 
-def _receipt(now_us: int, node: NodeId, effect: ReceiptProven) -> Proven:
+def _receipt_record(now_us: int, node: NodeId, effect: ReceiptProven) -> Proven:
     receipt = effect.receipt
     return Proven(now_us, node, "receipt", receipt.height, receipt.digest, effect.subject)
 
 
-def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
+def _balance_record(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
     balance = effect.balance
     return Proven(
         now_us,
@@ -118,7 +122,8 @@ def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
         effect.height,
         account=effect.account,
         asset=effect.asset,
-        # Traces of runs without pledges keep their three amounts, and so their digests.
+        # The last part is the pledged amount. It is left out if it is 0, so that runs without
+        # pledges keep the trace hashes that earlier releases gave them.
         amounts=balance.parts if balance.pledged else balance.parts[:-1],
     )
 
@@ -127,17 +132,18 @@ RecordBuilder = Callable[[int, NodeId, Any], Record]
 """Called with (now_us, node, effect)."""
 
 PROVEN: Final[dict[type, RecordBuilder]] = {
-    BlocksProven: _blocks,
-    ReceiptProven: _receipt,
-    BalanceProven: _balance,
+    BlocksProven: _blocks_record,
+    ReceiptProven: _receipt_record,
+    BalanceProven: _balance_record,
 }
+"""The builders for the effects of light observers, which only verify proofs and have no disk."""
 RECORDS: Final[dict[type, RecordBuilder]] = {
     tuple: _timer_expired,
     str: TimerExpired,
-    Milestone: _reached,
-    BlockExecuted: _executed,
-    StateInstalled: _installed,
-    Report: _accused,
+    Milestone: _reached_record,
+    BlockExecuted: _executed_record,
+    StateInstalled: _installed_record,
+    Report: _accused_record,
     **PROVEN,
 }
 """The record builder for each effect type. An expired timer comes as its key: a tuple, or a string

@@ -1,12 +1,18 @@
 """Follows the trace to tell which clients can be served, and which ones a fault impairs.
 
-A *member* is a validator in the current validator set, and it is *working* if it can vote with a
-quorum. A client sends its requests to the members, or through *entry nodes* that relay them. An
-``Obstacle`` is a client's own reason for getting no results, as opposed to an outage for all.
+A *member* is a validator in the current validator set. It is *working* if it can vote with a
+quorum. A client sends its requests to the members, or through *entry nodes* that relay them.
 
-``Availability.obstacles`` is the one rule for whether a party can be served. The dispatcher of
-planned transactions, the standby sites and the measurement each have their own instance, so that
-measuring a run can't steer it.
+An *outage* stops the service for all clients. An ``Obstacle`` is trouble that a particular client
+has: it is down, cut off, badly served by its entry nodes, or *degraded* (slow, or losing messages).
+
+``self.voting`` tracks the members, and ``voting.links`` lists the faulty links by kind: ``cut``
+links carry nothing, ``filtered`` ones lose all requests or replies, ``degraded`` ones lose or delay
+some of them, and ``lines`` are unreliable. ``links.machines`` are the nodes with a slow CPU or
+disk.
+
+The sender of planned transactions, the standby sites and the run's statistics all rely on
+``Availability.obstacles``. Each has its own instance, so that measuring a run can't influence it.
 """
 
 from __future__ import annotations
@@ -69,9 +75,9 @@ class Availability:
         leader_of: Callable[[Committee, View], NodeId] = Committee.primary,
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
-        """``via_leader`` says that validators forward a request only to a leader that stays until
-        it fails, as in PBFT and Raft. ``entry_nodes`` maps each client that uses entry nodes to
-        them. Most other arguments are passed on to ``Voting``, which explains them."""
+        """``via_leader`` says that a request must reach one long-lived leader, directly or through
+        another validator, as in PBFT and Raft. ``entry_nodes`` maps a client to its entry nodes, if
+        it has any. Most other arguments are passed on to ``Voting``, which explains them."""
         self._entry_nodes: Final = entry_nodes
         self._lost: frozenset[Link] = frozenset()
         """The links that carry no requests or replies."""
@@ -100,14 +106,15 @@ class Availability:
         self.blocked: frozenset[NodeId] = frozenset()
         """The clients that can get no result: they are cut off, or their messages are filtered."""
         self.losses: Mapping[NodeId, frozenset[Loss]] = {}
-        """For each blocked client, the losses that keep it from a result."""
+        """Blocked client -> the (message type, link) pairs whose loss keeps it from a result."""
         self._unlinked: frozenset[NodeId] = frozenset(clients)
         """The clients whose requests reach no working member."""
         self.singled_out: frozenset[NodeId] = frozenset()
         """The clients that are blocked, or whose own links or machines are degraded. Empty if the
         same trouble hits all clients."""
         self.revision = 0
-        """Grows with each change of the members, their processes or links, or ``blocked``."""
+        """A counter that grows whenever the members, their processes or links, or ``blocked``
+        change."""
 
     @staticmethod
     def subscribe(recorder: Recorder, subscriber: Subscriber) -> None:
@@ -118,8 +125,8 @@ class Availability:
         recorder.subscribe(Reached, subscriber, _EVENTS)
 
     @property
-    def _used(self) -> list[NodeId]:
-        """The nodes through which any client sends; a client may join during the run."""
+    def _all_entry_nodes(self) -> list[NodeId]:
+        """The entry nodes of all clients. Not cached, because a client may join during the run."""
         return sorted({node for nodes in self._entry_nodes.values() for node in nodes})
 
     @property
@@ -145,11 +152,12 @@ class Availability:
         if voting.working:
             obstacles = dict.fromkeys(self.singled_out | access.lagging, Obstacle("degraded"))
             obstacles.update(dict.fromkeys(self.blocked, _CUT_OFF))
-            # Better entry nodes would not help a client whose own site reaches no validator.
+            # ``stranded`` clients reach no working member from their own site. Their entry nodes
+            # are not blamed below, because better ones would not help.
             spare = len(voting.working) - 1
             stranded = self._clients_on(voting.links.cut if access.losses else (), spare)
         else:
-            apart = self._apart(voting.links.cut)
+            apart = self._separated(voting.links.cut)
             access, stranded = self._access_without_quorum(apart), frozenset(apart)
             obstacles = dict.fromkeys(self.singled_out, Obstacle("degraded"))
             obstacles.update(dict.fromkeys(stranded.intersection(self.clients), _CUT_OFF))
@@ -157,7 +165,7 @@ class Availability:
             is_affected = client in access.losses or client in obstacles
             if is_affected and client not in stranded:
                 obstacles[client] = obstacle
-        # A client that a fault keeps down from the start has left no record of its own.
+        # A client that a fault keeps down from the start never boots, so no record says "down".
         rebooting = (nodes for index, nodes in voting.hit.items() if self._fault(index).REBOOTS)
         unbooted = {node for nodes in rebooting for node in nodes if node not in self._states}
         for client in self.down | unbooted.intersection(self.clients):
@@ -169,19 +177,26 @@ class Availability:
         """The members that can't vote, that the others don't reach, or whose links keep failing."""
         voting = self.voting
         members = set(voting.committee.ids)
-        apart = members - voting.working if voting.working else self._apart(voting.links.cut)
-        flapping = self._apart([link for fault in voting.links.flapping for link in fault.links])
+        apart = members - voting.working if voting.working else self._separated(voting.links.cut)
+        flapping = self._separated(
+            [link for fault in voting.links.flapping for link in fault.links]
+        )
         return members & (apart | flapping).union(voting.out)
 
-    def _apart(self, cut: Collection[Link]) -> set[NodeId]:
+    def _separated(self, cut: Collection[Link]) -> set[NodeId]:
         """The nodes that the ``cut`` links separate from the largest part of the network."""
         return (
-            outside({*self.voting.committee.ids, *self.clients, *self._used}, cut) if cut else set()
+            outside({*self.voting.committee.ids, *self.clients, *self._all_entry_nodes}, cut)
+            if cut
+            else set()
         )
 
     def impaired(self) -> frozenset[NodeId]:
-        """The clients whose waiting times say nothing about the network: they are down, cut off, or
-        hit by a fault that leaves a quorum working. Any other fault may be an outage for all."""
+        """Return the clients whose waiting times reflect their own trouble, not the network's.
+
+        These are down, cut off, or hit by a fault that leaves a quorum working. A fault that also
+        breaks the quorum doesn't count, since it may be an outage for all.
+        """
         voting = self.voting
         impaired = self.cut_off | self.down | self._access.unreliable
         for index, nodes in voting.hit.items():
@@ -200,36 +215,40 @@ class Availability:
         if not self.voting.follow(record):
             return False
         if self.voting.revision != revision:
-            self._access_changed()
+            self._update_access()
             self.revision += 1
         elif isinstance(record, Reached):
             return self._leadership_changed() or record.event != LEADER_ELECTED
         elif isinstance(record, Hindered) or (
             isinstance(record, FaultChanged) and self._entry_nodes
         ):
-            self._access_changed()
+            self._update_access()
         return True
 
     def _leadership_changed(self) -> bool:
-        """Judge the paths to the leader again; return whether that has changed any obstacle."""
+        """Recompute access after a change of leader; return whether any client's state changed."""
         if not (self._via_leader and (self.voting.links.cut or self.voting.links.filtered)):
             return False
         before = self.cut_off, self.losses
-        self._access_changed()
+        self._update_access()
         if before == (self.cut_off, self.losses):
             return False
         self.revision += 1
         return True
 
     def _on_client(self, record: NodeChanged) -> bool:
+        """Track a client that boots, stops or resumes; return whether ``down`` has changed."""
         is_stopped, was_stopped = record.state in ("down", "paused"), record.node in self.down
         self._states[record.node] = record.state
-        (self.down.add if is_stopped else self.down.discard)(record.node)
+        if is_stopped:
+            self.down.add(record.node)
+        else:
+            self.down.discard(record.node)
         if self.blocked:
-            self._access_changed()
+            self._update_access()
         return is_stopped != was_stopped
 
-    def _access_changed(self) -> None:
+    def _update_access(self) -> None:
         """Recompute which clients are cut off, blocked or singled out."""
         voting = self.voting
         committee, clients, links = voting.committee, self.clients, voting.links
@@ -237,6 +256,7 @@ class Availability:
         spare = len(voting.working) - self._client_settings.replies_needed(committee)
         lost = (*links.cut, *links.filtered)
         self.cut_off = frozenset(self._losses(frozenset(links.cut), spare))
+        # The links on which a fault drops the requests that other nodes forward to members.
         unforwarded = (
             link
             for types, dropped in links.dropped
@@ -256,11 +276,12 @@ class Availability:
             else frozenset(clients)
         )
         slow = (node for node in links.machines if node in clients)
-        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.obstacles)
-        affected = selected | self.blocked
-        if self._is_shared(self.blocked, selected) or self._leaves_none(self.blocked):
+        targeted = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.obstacles)
+        affected = targeted | self.blocked
+        # Trouble that all clients share singles out none of them.
+        if self._is_shared(self.blocked, targeted) or self._leaves_none(self.blocked):
             self.singled_out = frozenset()
-        elif self._is_shared(affected | self._clients_on(links.lines, spare), selected):
+        elif self._is_shared(affected | self._clients_on(links.lines, spare), targeted):
             self.singled_out = self.blocked
         else:
             self.singled_out = affected
@@ -282,11 +303,14 @@ class Availability:
         return blocked
 
     def has_trouble_via(self, client: NodeId, node: NodeId) -> bool:
-        """Whether a request may wait because of its own entry ``node``, while a quorum works."""
+        """Whether a request that ``client`` sends through the entry node ``node`` may be lost or
+        delayed there, although a quorum works."""
         access = self._judge_entry_nodes({client: (node,)})
         return bool(access.losses or access.unreliable)
 
     def _judge_entry_nodes(self, routes: Mapping[NodeId, tuple[NodeId, ...]]) -> Access:
+        """Return the clients' trouble with entry nodes. ``routes`` maps each client to its
+        nodes."""
         voting, lost = self.voting, self._lost
         if not (routes and voting.working):
             return Access()
@@ -303,7 +327,7 @@ class Availability:
         if not self._entry_nodes:
             return Access()
         health, lost = {}, frozenset((*voting.links.cut, *voting.links.filtered))
-        for node in self._used:
+        for node in self._all_entry_nodes:
             links = {(node, member) for member in voting.committee.ids if member != node}
             is_cut_off = node in apart or (links and links <= lost)
             why = voting.failure(node) or (Inability.CUT_OFF if is_cut_off else None)
@@ -330,8 +354,8 @@ class Availability:
         return Health()
 
     def _stopping_requests(self, client: NodeId, lost: frozenset[Link]) -> set[Link]:
-        """The ``lost`` links that keep a client's requests from being ordered; none if they can
-        be. One member is enough, provided that it can forward them."""
+        """Return the ``lost`` links that keep a client's requests from being ordered, or an empty
+        set if they get through. Reaching one member is enough, if that member can forward them."""
         voting = self.voting
         running = [member for member in voting.committee.ids if member not in voting.out]
         reached = {member for member in running if (client, member) not in lost}
@@ -346,8 +370,9 @@ class Availability:
             reached.add(leader)
         if leader in reached and leader in voting.working:
             return set()
-        # Raft replaces a failed leader unasked. PBFT needs f+1 members that give up on it, and a
-        # member does so only if a request waits there (rules 18 and 19).
+        # The request doesn't reach a working leader, so it gets through only if the leader is
+        # replaced. Raft replaces a failed leader by itself. PBFT needs f+1 members to ask for a
+        # view change, and a member asks only if a request is waiting at that member.
         if voting.elects:
             is_replaced = leader not in voting.working
         else:
@@ -364,10 +389,11 @@ class Availability:
         return frozenset(node for node, count in counts.items() if count > spare)
 
     def _leaves_none(self, nodes: frozenset[NodeId]) -> bool:
-        """Whether ``nodes`` are several clients, and include all that are not down."""
+        """Whether ``nodes`` has at least two clients, and every other client is down."""
         return len(nodes) > 1 and len(nodes | self.down) == len(self.clients)
 
-    def _is_shared(self, nodes: frozenset[NodeId], selected: frozenset[NodeId]) -> bool:
-        """Whether ``nodes`` include all clients, so that their trouble is general. With a single
-        client, it is general only if no fault has ``selected`` that client."""
-        return nodes.issuperset(self.clients) and (len(nodes) > 1 or not selected)
+    def _is_shared(self, nodes: frozenset[NodeId], targeted: frozenset[NodeId]) -> bool:
+        """Whether the trouble of ``nodes`` is general, because they include all clients. If there
+        is only one client, its trouble is general only if no fault has ``targeted`` it in
+        particular."""
+        return nodes.issuperset(self.clients) and (len(nodes) > 1 or not targeted)

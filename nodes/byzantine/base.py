@@ -78,8 +78,8 @@ class Behaviour:
     AS_PRIMARY: ClassVar[bool] = False
     """Whether the behaviour acts only while its node is the leader."""
     STEADY: ClassVar[bool] = False
-    """Whether the behaviour treats each repetition of a message alike, without counting it or
-    drawing what to send. The simulator may then skip idle time."""
+    """Whether the behaviour reacts to a repeated message in the same way each time, without
+    counters or random choices. The simulator may then skip idle time."""
 
     # How a run reports it
     DEED: ClassVar[str] = ""
@@ -103,7 +103,8 @@ class Behaviour:
         self.is_leader = False
         """With ``AS_PRIMARY``: whether the node leads, after the event that it has just handled."""
         self.irregularities = 0
-        """The number of exceptions to ``STEADY`` so far. No time is skipped while it grows."""
+        """How often a ``STEADY`` behaviour has acted differently from usual. The simulator skips no
+        time while this number grows."""
         self._signed: Final[dict[object, bytes]] = {}
         """With ``CONFLICTS``: the first content that was sent for each signer and step."""
 
@@ -136,7 +137,7 @@ class Behaviour:
         return self.selects(options.clients, options.transactions, request.sender, type_)
 
     def is_attack(self, act: Act, message: Message) -> bool:
-        """Whether this act on ``message`` is what the behaviour is named for."""
+        """Whether this act on ``message`` counts as the attack itself, and not as a side effect."""
         return not self.CONFLICTS and isinstance(message, self.ATTACKS_WITH)
 
     def conflicts(self, message: Message) -> bool:
@@ -162,7 +163,7 @@ class Behaviour:
         """Observe an incoming message."""
 
     def wanted_view(self, height: Sequence, view: View) -> View:
-        """With ``TAKES_LEAD``: the view that the node should be in, given ``Validator.turn``."""
+        """With ``TAKES_LEAD``: the view to move to, for a node at ``height`` in ``view``."""
         return view
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:

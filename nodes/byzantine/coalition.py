@@ -9,10 +9,11 @@ The members also ignore the requests that they oppose, and any proposal with suc
 honest validators are no quorum by themselves, that request is never decided. If they are one, each
 view change is a race between an honest leader's proposal and the members' next call.
 
-A coalition of up to f members can do neither. It only delays a request until the member that leads
-is replaced.
+A coalition of up to f members can neither force a view change nor block a quorum. It only delays a
+request until the member that leads is replaced.
 
-``ByzantineFault`` says how the members vote on the removal of one of them.
+The members also censor a request to remove one of them. Whether they sign such a request is decided
+in ``ByzantineFault``.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ class Coalition(Behaviour):
         self._joins_early: Final = attacker.protocol.conduct(attacker.parameters).joins_early
         """Whether honest validators join a view change once f+1 others have called for it."""
         self._call: Message | None = None
-        """The call for a new leader that the present event brought, if any."""
+        """The peer's view-change message that has just arrived, until ``_called_view`` reads it."""
 
     @property
     def members(self) -> list[NodeId]:
@@ -65,7 +66,8 @@ class Coalition(Behaviour):
     def selects(
         cls, clients: Collection[str], transactions: Collection[str], party: str, type_: str
     ) -> bool:
-        """Both options must match, so that a coalition can aim at one party's bids, say."""
+        """Whether a transaction is targeted. It must match both options, so that a coalition can
+        aim at one party's bids, say. An empty option matches everything."""
         types = transactions or cls.DEFAULT_TYPES
         return (not clients or party in clients) and (not types or type_ in types)
 
@@ -97,6 +99,7 @@ class Coalition(Behaviour):
     # -- holding the lead -------------------------------------------------------------
 
     def wanted_view(self, height: Sequence, view: View) -> View:
+        """Return the next view that a member leads, if the members can get there; else ``view``."""
         wanted = max(view, self._called_view(height, view))
         if not self.skips_honest_leaders(wanted):
             return view
@@ -106,8 +109,11 @@ class Coalition(Behaviour):
         return view
 
     def _called_view(self, height: Sequence, view: View) -> View:
-        """The view for which a peer has just called; ``view`` if none has. Members follow a single
-        call, because its sender no longer votes, and other business may need that vote."""
+        """Return the view for which a peer has just called, or ``view`` if none has.
+
+        Members follow even a single call. Its sender has stopped voting in the present view, and
+        the uncensored requests may need that vote.
+        """
         attacker, call = self.attacker, self._call
         self._call = None
         if call is None or call.epoch != attacker.committee.epoch:
@@ -115,9 +121,8 @@ class Coalition(Behaviour):
         called, sequence = call.slot()
         if attacker.protocol.rounds and sequence != height + 1:
             return view
-        return min(
-            called, view + attacker.committee.n
-        )  # the call is unverified, and may be damaged
+        # The call is unverified and may be corrupt, so it moves the view by one rotation at most.
+        return min(called, view + attacker.committee.n)
 
     def skips_honest_leaders(self, view: View) -> bool:
         """Whether the members can get the others past an honest leader of ``view``."""
@@ -126,16 +131,17 @@ class Coalition(Behaviour):
             return False  # Every view has an honest leader, so a later one gains nothing.
         if count >= (committee.weak_quorum if self._joins_early else committee.quorum):
             return True
-        # Here only their own time-outs move the others on. That is slow, so the members leave only
-        # after a failed round, and only if nothing can be decided without them.
+        # The members are too few to pull the others along, who move on only at their own time-outs.
+        # That is slow, so the members leave a view only after one has failed, and only if no quorum
+        # can form without them.
         return view > 0 and count > committee.n - committee.quorum
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         return [effect for effect in effects if not self._elects_honest_leader(effect)]
 
     def _elects_honest_leader(self, effect: Effect) -> bool:
-        """Whether ``effect`` sends the call that the node makes when its own timer expires, and
-        which would count towards an honest leader's quorum."""
+        """Whether ``effect`` sends a view-change message for a view with an honest leader that the
+        members could skip. The node's unmodified protocol sends those when its timer expires."""
         attacker = self.attacker
         if not (
             isinstance(effect, SENDING) and isinstance(effect.message, attacker.protocol.changes[0])

@@ -27,7 +27,8 @@ Located = Callable[[list[ScenarioError]], list[ScenarioError]]
 
 
 def file_fields(document: dict[str, Any]) -> list[tuple[dict[str, Any], str, str, str]]:
-    """(table, key, path, file kind) for each field that refers to a file."""
+    """Return (table, key, field path, kind of file) for each field that refers to a file. The
+    field's value is ``table[key]``, and its path is a name such as ``genesis.balances``."""
     return [place for place in _places(document) if _names_files(*place)]
 
 
@@ -38,6 +39,7 @@ def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
         value = table[key]
         for item in value if isinstance(value, list) else [value]:
             name = item.get("file") if isinstance(item, dict) else is_file(item) and item
+            # A table with "text" carries the file's content itself, so it needs no file.
             if isinstance(name, str) and not (isinstance(item, dict) and "text" in item):
                 paths[folder / with_slashes(name, folder)] = None
     return list(paths)
@@ -76,13 +78,13 @@ def is_country_or_market(value: Any) -> bool:
     return isinstance(value, str) and value.startswith(("country:", "market:"))
 
 
-def _names_files(table: dict[str, Any], key: str, _path: str, use: str) -> bool:
+def _names_files(table: dict[str, Any], key: str, _path: str, kind: str) -> bool:
     value = table[key]
-    if use == "calendar" and isinstance(value, list):
+    if kind == "calendar" and isinstance(value, list):
         return any(isinstance(item, str | dict) for item in value)
-    if use == "parties" and isinstance(value, list):
+    if kind == "parties" and isinstance(value, list):
         return any(map(is_reference, value))
-    if use == "calendar" and is_country_or_market(value):
+    if kind == "calendar" and is_country_or_market(value):
         return True
     return is_reference(value)
 
@@ -94,7 +96,7 @@ def is_reference(value: Any) -> bool:
 
 def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str, str]]:
     """Yield (table, key, path, file kind) for each field that may refer to a file."""
-    for section, key, use in (
+    for section, key, kind in (
         ("network", "latency", "latency"),
         ("genesis", "calendar", "calendar"),
         ("genesis", "parties", "parties"),
@@ -102,8 +104,8 @@ def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str
     ):
         table = table_at(document, section)
         if key in table:
-            yield table, key, f"{section}.{key}", use
+            yield table, key, f"{section}.{key}", kind
     for path, table in placed_tables(document, "workload"):
-        for key, use in (("bids", "bids"), ("steps", "steps"), ("rows", "log")):
+        for key, kind in (("bids", "bids"), ("steps", "steps"), ("rows", "log")):
             if key in table:
-                yield table, key, f"{path}.{key}", use
+                yield table, key, f"{path}.{key}", kind

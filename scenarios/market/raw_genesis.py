@@ -40,8 +40,8 @@ class RawGenesis:
     def __init__(self, document: Raw) -> None:
         self._document: Final = document
         self._own: Final = table_at(document, "genesis")
-        self._below: Final = _included(str(self._own.get("include", GenesisSpec().include)))
-        codes = self._own.get("currencies", self._below.get("currencies"))
+        self._base: Final = _included(str(self._own.get("include", GenesisSpec().include)))
+        codes = self._own.get("currencies", self._base.get("currencies"))
         self.currencies: Final = [str(code) for code in codes] if isinstance(codes, list) else [PKR]
         self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
         self.has_country: Final = "country" in self._own
@@ -50,11 +50,11 @@ class RawGenesis:
     @property
     def included_cities(self) -> list[str]:
         """The cities of the parties of the included genesis."""
-        return [party["city"] for party in tables(self._below, "parties") if "city" in party]
+        return [party["city"] for party in tables(self._base, "parties") if "city" in party]
 
     def holidays(self) -> frozenset[date]:
         """The valid dates of the calendar, once its files have been read."""
-        calendar = self._own.get("calendar", self._below.get("calendar"))
+        calendar = self._own.get("calendar", self._base.get("calendar"))
         if isinstance(calendar, str) and calendar in shipped_calendars():
             return frozenset(shipped_holidays(calendar))
         days = set()
@@ -66,7 +66,7 @@ class RawGenesis:
     def merged(self, field: str) -> dict[str, Raw]:
         """The tables of an array such as ``parties``, by id."""
         by_id: dict[str, Raw] = {}
-        for item in (*named_tables(self._below, field), *named_tables(self._own, field)):
+        for item in (*named_tables(self._base, field), *named_tables(self._own, field)):
             by_id[item["id"]] = by_id.get(item["id"], {}) | item
         return by_id
 

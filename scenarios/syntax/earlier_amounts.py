@@ -1,8 +1,10 @@
 """Warns if release 0.2.0 of chainsim could load a scenario, but read its amounts differently.
 
-That release knew decimals only for PKR, USD and AED, so "150 EUR" meant 150 minor units. It also
-gave two decimals to every amount in a data file's column. It wrote no version into scenarios, so
-any scenario that uses only what that release could read may stem from it.
+That release knew decimals only for PKR, USD and AED, so it read "150 EUR" as 150 minor units
+(cents). It also gave two decimals to every amount in a data file's column.
+
+Its scenarios state no version, so they can't be recognised directly. The warning is therefore given
+for any scenario that has such an amount and uses only features that release 0.2.0 had.
 """
 
 from __future__ import annotations
@@ -39,10 +41,13 @@ class EarlierReading:
     def __init__(self, document: Mapping[str, Any]) -> None:
         named = set(map(str, array_at(document, "genesis", "currencies")))
         self._codes: Final = LATER_CODES & named
+        """The scenario's currencies for which release 0.2.0 knew no decimals."""
         self._changed = ""
         """Describes the first amount that was read differently; empty if there is none."""
         self.loaded = bool(named) and not Meanings.of(document).major_units
-        """Whether release 0.2.0 could load everything so far, and the scenario lists currencies."""
+        """Whether the scenario may stem from release 0.2.0. It becomes false at the first thing
+        that this release would have refused, and is false from the start if no currencies are
+        listed."""
         for path, value in _values(document, "") if self.loaded else ():
             known = _fields().get(path)
             self.loaded &= known is not None and bool(re.fullmatch(known or "(?s).*", str(value)))
@@ -95,7 +100,7 @@ class EarlierReading:
 
 @cache
 def _fields() -> dict[str, str]:
-    """The scenario fields of release 0.2.0, each with a pattern if it accepted fewer values."""
+    """Map each field of release 0.2.0 to a regex for the values that it accepted ("" for any)."""
     lines = (line.partition(" ") for line in data_text("fields-0.2.0.txt").splitlines())
     return {path: pattern for path, _, pattern in lines}
 

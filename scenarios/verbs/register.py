@@ -2,9 +2,10 @@
 
 It is a small model of that part of the ledger's state. A *seat* is a place in the validator set.
 Verbs (a scenario's actions, such as ``license``), faults that change validators, and the
-``onboarding`` workload build their transactions here. The planner enters what is planned, and so
-predicts the register. In the run, the dispatcher enters what the ledger has accepted, and corrects
-the verbs for which that prediction was wrong.
+``onboarding`` workload use it to build transactions that will be valid when they are sent.
+
+Before a run, the planned transactions are applied to a ``Register``, which predicts the state.
+During the run, another one follows what the ledger really accepted, to correct wrong predictions.
 
 An exchange (role ``vasp``) is licensed in stages: a no-objection certificate (NOC) from the
 licensor (``pvara``), registration for anti-money-laundering reports (goAML), incorporation by the
@@ -39,7 +40,7 @@ REGISTERED_TYPES: Final = frozenset(tx.TYPES[body] for body in _BODIES)
 
 
 class PlannedChange(NamedTuple):
-    """A planned transaction that changes the register, or the use of an account."""
+    """A planned transaction that changes the register, or that uses an account."""
 
     at_us: int
     sender: str
@@ -67,7 +68,7 @@ def withdrawal(firm: str) -> tuple[tx.LicenceSet, tx.LicenceSet]:
 
 
 class Register:
-    """The parties, licences, seats and rules, once all changes that were entered are in force."""
+    """The parties, licences, seats and rules version after the transactions given to ``enter``."""
 
     def __init__(
         self, members: Iterable[str], genesis: Genesis | None = None, fewest: int = FEWEST
@@ -77,7 +78,8 @@ class Register:
         self.members: Final = list(members)
         """The validators, in the order in which they lead."""
         self.keys_used: Final = Counter(self.members)
-        """The number of voting keys of each node that has had a seat, or was proposed for one."""
+        """Node -> the number of voting keys that it has had or was proposed with, which is also the
+        index of its next key."""
         self.rules_version = genesis.rules_version if genesis else 0
         self._genesis: Final = genesis
         self._fewest: Final = fewest
@@ -89,7 +91,7 @@ class Register:
         self._with_goaml: Final = {firm.id for firm in firms if firm.goaml}
         self._incorporated: Final = {firm.id for firm in firms if firm.incorporated}
         self._leaving: Final[list[str]] = []
-        """The revoked firms whose seats the ledger takes as soon as enough validators remain."""
+        """The firms whose licence is revoked. Each loses its seat once enough validators remain."""
 
     @classmethod
     def of(cls, genesis: Genesis) -> Register:
@@ -124,9 +126,8 @@ class Register:
         self._remove_revoked()
 
     def reseat(self, members: Iterable[str]) -> None:
-        """Adopt the validator set that the ledger has put in force. It may differ from the
-        prediction if a change that the validators voted for has overtaken the removal of a revoked
-        firm."""
+        """Adopt the validator set that the ledger has put in force. The prediction can be wrong if
+        another change of validators took effect before a revoked firm's removal."""
         self.members[:] = members
         self._remove_revoked()
 
@@ -172,7 +173,7 @@ class Register:
         return False
 
     def may_apply(self, firm: str) -> bool:
-        """Whether a firm has yet to apply for its full licence. No firm returns to that stage."""
+        """Whether a firm has not applied for its full licence yet; a firm can apply only once."""
         return self.licence(firm) in ("NONE", "NOC_GRANTED")
 
     def proposer(self, node: str) -> str:

@@ -67,11 +67,12 @@ class Context(msgspec.Struct, frozen=True):
     real_weeks: RealWeeks | None = None
     """The scenario's timetable, if its clock also runs through weekends and holidays."""
     meanings: Meanings = Meanings(1)
-    """The flags for the version of the scenario's file format."""
+    """The behaviours that depend on the version of the scenario's file format."""
     stated_parties: tuple[PartySpec, ...] = ()
     """The parties as the scenario lists them, so that messages can use its words."""
     run_us: int = 0
-    """The duration of the run; under ``plan_until`` it differs from the plan's, ``duration_us``."""
+    """The duration of the run. With the setting ``plan_until``, ``duration_us`` is the time that is
+    planned for, and may differ."""
     has_duration: bool = True
     """False if the file lacks a valid duration, so that validation assumes an endless run."""
     planned_days: Timetable | None = None
@@ -216,12 +217,13 @@ Ordering = Literal["usual", "round", "overlapping", "none", "day-terms", "day-st
 The plan is cut into *rounds*, and a step waits for all earlier rounds. An *instant* is one planned
 time.
 
-- usual: an administrative step begins a round; business waits for earlier steps on its accounts.
-- round: its instant is a round, whatever its type.
-- overlapping: as usual, but it doesn't wait for recent steps on its accounts; for bulk load.
+- usual: an administrative step, such as a freeze, begins a new round. A payment or trade waits only
+  for earlier rounds and for earlier steps on its own accounts.
+- round: the steps of its instant form a round, whatever their type.
+- overlapping: like "usual", but it doesn't wait for recent steps on its accounts; for bulk load.
 - none: it is sent at its planned time, and no step waits for it.
-- day-terms: it follows the DAY_OPEN of its instant, and no business is done without it.
-- day-start: it follows the day-terms, and precedes the other steps of its instant.
+- day-terms: it directly follows the DAY_OPEN of its instant, and all payments and trades need it.
+- day-start: it follows the "day-terms" steps, and precedes the other steps of its instant.
 - day-end: it follows the other steps of its instant.
 """
 
@@ -261,8 +263,8 @@ class Submission(msgspec.Struct, frozen=True):
     row: int | None = None
     """The index of the log's row that the submission replays; None for other workloads."""
     cut_off_us: int = 0
-    """Until this time, the step also waits for parties that a fault keeps from sending, and for
-    steps with the ordering "none"."""
+    """A deadline, or 0. Before it, the step waits even for steps that are normally not waited for:
+    those of parties that a fault keeps from sending, and those with the ordering "none"."""
     opposition: Opposition | None = None
     """Set if members of a coalition were meant to sign the submission, and don't."""
     verb: PlannedVerb | None = None
@@ -271,7 +273,7 @@ class Submission(msgspec.Struct, frozen=True):
     """The steps that clean up if the verb fails after this step has succeeded. Of two consecutive
     ones with the same type, the second is sent only if the first is refused."""
     need: Need | None = None
-    """The funds that a verb's step takes, where its body doesn't state them as a debit."""
+    """The funds that a verb's step requires, if they can't be read from its transaction."""
     lane: Lane | None = None
     """The customer and the accounts, if the step belongs to a ``move``."""
     priced_on: datetime.date | None = None
@@ -293,7 +295,7 @@ class Submission(msgspec.Struct, frozen=True):
 
     @property
     def is_typed(self) -> bool:
-        """Whether it was added to a running network, so that nothing earlier may depend on it."""
+        """Whether the user entered it during the run, so that no step of the plan depends on it."""
         return self.verb is not None and bool(self.verb.spec.typed)
 
     @property
@@ -318,8 +320,8 @@ class Workload(
     """Base of the tables ``[[workload]]``; ``kind`` picks the class from ``WORKLOADS``."""
 
     NEEDS_DAYS: ClassVar[bool]
-    """Whether another workload must always open business days for this kind. Each kind states it
-    itself; ``scenarios.plan.needed_days`` finds the needs that depend on steps or on a series."""
+    """Whether this kind of workload always needs another one to open business days. If that depends
+    on its steps or series, ``scenarios.plan.needed_days`` decides instead."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         """Yield the workload's submissions in time order. Deterministic for a given context."""

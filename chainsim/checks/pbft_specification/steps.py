@@ -1,13 +1,18 @@
-"""The PBFT specification as a state machine that accepts or rejects each step of an honest
-validator.
+"""The PBFT specification as a state machine that accepts or rejects an honest validator's steps.
 
 ``chainsim.checks.conformance`` calls one method of ``Specification`` for each step in a run's
 trace, such as ``prepares`` or ``sends``. The step is validated by the rules in ``votes``, ``views``
 and ``chain``, and then added to ``Facts``, the known state of the run.
 
 A ``fault`` is the text of a broken rule, or "" if there is none. Rule numbers refer to
-consensus/pbft/README.md. A validator's ``place`` is (epoch, view, whether the view is active), or
-None while it is unknown after a restart.
+consensus/pbft/README.md. The state has these parts:
+
+- An ``Era`` is one epoch: a validator set, and the sequence numbers that it decides.
+- ``node.place`` is (epoch, view, whether the view is active); None while unknown after a restart.
+- ``node.timer`` says that a timer has expired, and ``node.resuming`` that the node has restarted.
+- ``node.prescribed`` has the digests that a NEW-VIEW requires to be proposed again (its ``order``).
+- ``facts.justified`` has the votes that each validator's steps so far entitle it to sign.
+- A message's ``name`` is its digest.
 """
 
 from __future__ import annotations
@@ -179,7 +184,7 @@ class Specification:
         """Validate that an epoch ends at ``sequence``, and record the next epoch's members."""
         facts = self.facts
         if sequence < facts.eras[-1].first:
-            return ""  # known already: others have executed it
+            return ""  # this epoch change was recorded when another validator executed it
         fault = may_end_epoch(facts, sequence)
         if not fault:
             facts.scheduled = None
@@ -243,6 +248,7 @@ class Specification:
             facts.checkpoints.setdefault(sequence, digest)
             facts.justified[node.name].add((kind, epoch, 0, sequence, digest))
         elif kind == COMMIT:
+            # Remember the COMMIT of the highest (epoch, view) at each sequence number.
             here = (epoch, view, digest)
             if here[:2] >= node.committed_out.get(sequence, here)[:2]:
                 node.committed_out[sequence] = here
@@ -272,7 +278,8 @@ class Specification:
             if fault:
                 return fault
             node.prescribed.setdefault((message.epoch, message.view), []).append(order)
-        # Otherwise a crash kept its VIEW-CHANGE from being sent; receivers validate both later.
+        # Otherwise the NEW-VIEW names a VIEW-CHANGE of the primary that a crash kept from being
+        # sent. It can't be validated here, and is validated when others receive it.
         self._validated.add(message.name)
         justified = self.facts.justified[node.name]
         justified.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)

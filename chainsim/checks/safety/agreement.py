@@ -7,7 +7,8 @@ at the index before.
 
 # A *batch* is the list of requests that consensus orders at one height (or *sequence*); executing
 # it gives the block's *header*. An *external protocol* runs in another process, and calls a height
-# an *index* and a view a *term*.
+# an *index* and a view a *term*. At each height, the *first* decision or header is the one that
+# appeared first in the trace; all later ones are compared with it.
 
 from __future__ import annotations
 
@@ -52,20 +53,24 @@ class Agreement(Check):
         """The first decision at each index that carries an external protocol's own block digest,
         which is in the record's ``cause``."""
         self._invented: Final[set[tuple[NodeId, Sequence]]] = set()
-        """The decisions of values that were never submitted; they are recorded as no-ops."""
+        """(node, index) of each decision of a value that no client submitted. The trace shows such
+        a decision as a no-op, so messages need this set to describe it."""
         self._tips: Final[dict[NodeId, tuple[Sequence, Digest]]] = {}
+        """Validator -> the height and hash of its latest header."""
         self._differed: Final[dict[NodeId, list[Sequence]]] = {}
         """The heights at which each validator held another header than the first."""
-        self._astray: Final[dict[NodeId, Sequence]] = {}
-        """The highest height at which each validator is in conflict with the first decision. The
-        entry goes once the validator holds the first header of that height or a later one."""
+        self._forked: Final[dict[NodeId, Sequence]] = {}
+        """Validator that is on another branch -> the highest height at which it differs. The entry
+        is removed when the validator agrees with the first header at that height or a later one."""
         self._is_mixed = False
-        """Whether the first headers belong to more than one branch."""
+        """Whether a validator on another branch was the first to reach some height. The first
+        headers then don't form one chain."""
         self._epochs: Final = Epochs(context.committee)
         """The validator sets. They are followed only if the scenario overrides the quorum size
         (``consensus.quorum``), to explain a fork by a quorum that is too small."""
         self._unexplained: Sequence | None = None
-        """The height of the first finding, while that is a fork without an explanation."""
+        """The height of the first finding, if it is a fork for which ``_cite_rules`` has yet to add
+        an explanation."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Diverged:
@@ -84,21 +89,21 @@ class Agreement(Check):
             if self.context.committee.fault_bound.quorum and record.block is not None:
                 self._epochs.learn(record.block)
             self._compare(self._decided, "batch", record, record.batch_digest)
-            self._follow(record)
+            self._compare_header(record)
         elif type(record) is Installed:
-            self._follow(record)
+            self._compare_header(record)
 
-    def _follow(self, record: Executed | Installed) -> None:
+    def _compare_header(self, record: Executed | Installed) -> None:
         """Compare a validator's new header with the first one at that height."""
         node, height = record.node, record.sequence
-        self._is_mixed |= node in self._astray and height not in self._headers
+        self._is_mixed |= node in self._forked and height not in self._headers
         self._tips[node] = height, record.header_hash
         self._compare(self._headers, "header", record, record.header_hash)
         if self._headers[height][0] != record.header_hash:
             self._differed.setdefault(node, []).append(height)
             self._cite_rules(self._headers[height][1], record)
-        elif height >= self._astray.get(node, 0):
-            self._astray.pop(node, None)
+        elif height >= self._forked.get(node, 0):
+            self._forked.pop(node, None)
 
     def _compare_decision(self, record: Reached) -> None:
         """Report an external protocol's decision if it differs from the first one at that index."""
@@ -132,6 +137,7 @@ class Agreement(Check):
             self.fail_at(record, fork + ": a fork", category="batch")
 
     def _text(self, record: AtHeight) -> Words:
+        """Describe the decided value, for a message."""
         if (record.node, record.sequence) in self._invented:
             return "a token that was never submitted"
         if type(record) is Executed:
@@ -153,7 +159,7 @@ class Agreement(Check):
             return
         first, earlier = known[record.sequence]
         if first != digest:
-            self._astray[record.node] = max(record.sequence, self._astray.get(record.node, 0))
+            self._forked[record.node] = max(record.sequence, self._forked.get(record.node, 0))
             who, before, view = earlier.node, _view(earlier), _view(record)
             if how := difference(record, earlier, self.shown):
                 text = Text("executed the batch differently from {}: {}", who, how)
@@ -175,7 +181,8 @@ class Agreement(Check):
             self.fail_at(record, fork + why, category=what)
 
     def _cite_rules(self, one: AtHeight, other: AtHeight) -> None:
-        """Add the broken rules to the first finding, if quorums certified both of its batches."""
+        """Explain the first fork by the PBFT rules that must have been broken. That is possible
+        only if both conflicting batches have valid commit certificates."""
         if self._unexplained != one.sequence:
             return
         views = self._certified(one) | self._certified(other)
@@ -189,7 +196,8 @@ class Agreement(Check):
         self.findings[0] = replace(first, what=first.what + why, text=Text("{}{}", first.text, why))
 
     def _certified(self, record: AtHeight) -> dict[Digest, View]:
-        """Map the executed batch to its view, if the genesis validators certified it; else {}."""
+        """Return {batch digest: view} if the record's block has a valid commit certificate from the
+        initial validator set, and otherwise {}."""
         if type(record) is not Executed or record.block is None:
             return {}
         proof, committee = record.block.certificate, self.context.committee
@@ -206,13 +214,13 @@ class Agreement(Check):
         if result.ok or self._is_external:  # an external protocol's own log can't be seen
             return result
         united = f"all honest validators{' with a trace' * bool(end.untraced)} now hold one ledger"
-        if not (self._astray or self._is_mixed):
+        if not (self._forked or self._is_mixed):
             replaced = (
                 _replaced(node, min(heights), max(heights))
                 for node, heights in self._differed.items()
             )
             return replace(result, repair="; ".join((*replaced, united)))
-        if len(tips) == 1 and min(tips)[0] >= max(self._astray.values(), default=0):
+        if len(tips) == 1 and min(tips)[0] >= max(self._forked.values(), default=0):
             return replace(result, repair=f"a first decision was undone; {united}", reverted=True)
         return result
 

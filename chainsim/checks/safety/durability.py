@@ -1,9 +1,9 @@
 """Nothing that f+1 validators confirmed to a client is ever lost.
 
 Honest validators sync a block before they reply (rule 23). Every later execution of that height
-must give the same receipt. At the end, f+1 validators must still have the block, less one for each
-validator that is Byzantine or has a damaged disk. A client accepts the single reply of its entry
-node, so an honest entry node must keep the block itself.
+must give the same receipt. At the end of the run, f+1 validators must still have the block; that
+number is reduced by one for each validator that is Byzantine or has a damaged disk. A client
+accepts the single reply of its entry node, so an honest entry node must keep the block itself.
 
 More than f Byzantine validators can confirm a request by themselves. Such a request counts as
 durable if they have executed it, and they or an honest validator have its block at the end.
@@ -49,9 +49,11 @@ class Durability(Check):
         self._receipts: dict[Sequence, dict[Digest, tuple[Receipt, ...]]] = {}
         """Height -> the receipts of each block that any validator has executed there."""
         self._count = 0
+        """The number of acknowledged requests that were checked."""
         self._miscalculated: set[Outcome] = set()
         """The wrong results of validators that the fault ``diverge`` has hit."""
         self._top: Sequence = 0
+        """The greatest height that any validator has executed."""
         self._epochs = Epochs(context.committee)
         self._weak = context.committee.weak_quorum
         """The replies needed for finality: f+1 of the smallest committee so far."""
@@ -61,12 +63,13 @@ class Durability(Check):
         """Height -> the validators that had executed it at its first acknowledgement."""
         self._entry_nodes: dict[Sequence, set[NodeId]] = {}
         """Height -> the honest entry nodes that have acknowledged a request on their own."""
-        self._rotted: set[NodeId] = set()
+        self._damaged: set[NodeId] = set()
         """Honest validators whose stored blocks a fault has damaged."""
         self._executed: defaultdict[str, Numbers] = defaultdict(Numbers)
         """Each party's requests that any validator has executed."""
         self._unvouched = 0
-        """The number of results for which a client has only a Byzantine entry node's word."""
+        """The number of results that are not checked, because they came from a Byzantine entry
+        node."""
         self._count_byzantine()
         context.roster.on_turn.append(lambda _node: self._count_byzantine())
 
@@ -101,14 +104,14 @@ class Durability(Check):
             self._miscalculated.update(miscalculated(record))
         elif type(record) is FaultChanged:
             if traits_of(record.kind).DAMAGES_DATA:
-                self._rotted.update(self.context.honest.intersection(record.nodes))
+                self._damaged.update(self.context.honest.intersection(record.nodes))
         elif type(record) is Final and record.node in self.context.clients:
             self._on_final(record)
 
     def _on_final(self, record: Final) -> None:
         outcome, party = outcome_of(record.result), self.context.clients[record.node]
         if outcome is None or outcome in self._miscalculated:
-            return  # client history reports it
+            return  # a wrong result is a matter for the check of client histories
         if self.context.dishonest_entry_node(record.via):
             self._unvouched += 1
             return  # the protocol can't vouch for the word of a Byzantine entry node
@@ -118,7 +121,7 @@ class Durability(Check):
             return
         answer = (party, record.number, outcome.code)
         if record.number in self._executed[party] and self._is_false(outcome, answer):
-            return  # the request ran, and only the reply is wrong: client history reports it
+            return  # the request ran; the check of client histories reports the wrong reply
         self._count += 1
         self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
         if isinstance(record.via, str):
@@ -129,8 +132,8 @@ class Durability(Check):
             )
 
     def _is_false(self, outcome: Outcome, answer: _Acknowledged) -> bool:
-        """Whether no validator has produced this receipt. False if the height has been dropped from
-        memory, as that can't be known then."""
+        """Whether the acknowledged result matches no receipt of any validator. If the receipts of
+        that height have been dropped from memory, the result is assumed to be true."""
         blocks = self._receipts.get(outcome.height)
         if blocks is None:
             return outcome.height > self._top
@@ -158,21 +161,22 @@ class Durability(Check):
             self._entry_nodes.pop(height, None)
 
     def at_end(self, end: RunEnd) -> None:
-        enough = max(1, self._weak - self._byzantine - len(self._rotted))
+        enough = max(1, self._weak - self._byzantine - len(self._damaged))
         for height, nodes in sorted(self._entry_nodes.items()):
-            for node in sorted(nodes - self._rotted):
-                if not (end.interrupted or self._reaches(node, height, end)):
+            for node in sorted(nodes - self._damaged):
+                if not (end.interrupted or self._has_block(node, height, end)):
                     text = Text("as an entry node, acknowledged a block; {}", _lost([node], ()))
                     self.fail(end.at_us, node, height, text, "lost")
         for height in sorted(self._holders):
             holders = self._holders[height] & self.context.honest
             if not holders and len(self._holders[height]) >= self._weak:
                 # Byzantine validators alone have answered, and the others may have caught up since.
-                if any(self._reaches(node, height, end) for node in self.context.honest):
+                if any(self._has_block(node, height, end) for node in self.context.honest):
                     continue
                 holders = self._holders[height]
-            keeping = [node for node in sorted(holders) if self._reaches(node, height, end)]
-            # A holder that has fallen behind may still fetch the block again.
+            keeping = [node for node in sorted(holders) if self._has_block(node, height, end)]
+            # In an interrupted run all holders count, since one may have been about to fetch the
+            # block again.
             if len(holders if end.interrupted else keeping) < enough:
                 party, number, _ = next(iter(self._acknowledged[height].values()))
                 was = ", ".join(sorted(holders)) or "no honest validator"
@@ -180,7 +184,7 @@ class Durability(Check):
                 why = _TOO_FEW if len(holders) < enough else _lost(holders, keeping)
                 self.fail(end.at_us, "", height, Text(what, number, party, was, why), "lost")
 
-    def _reaches(self, node: NodeId, height: Sequence, end: RunEnd) -> bool:
+    def _has_block(self, node: NodeId, height: Sequence, end: RunEnd) -> bool:
         """Whether ``node`` has ``height`` at the end; a crashed node keeps its last height."""
         status = end.nodes.get(node)
         if status is not None and status.up:

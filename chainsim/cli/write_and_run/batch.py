@@ -30,7 +30,7 @@ def is_folder(argument: str) -> bool:
     return bool(argument) and argument not in shipped() and Path(argument).is_dir()
 
 
-def _expanded(arguments: Sequence[str]) -> list[str]:
+def _expand_folders(arguments: Sequence[str]) -> list[str]:
     """The arguments without repeats, and each folder replaced by its scenario files."""
     sources = []
     for argument in arguments:
@@ -53,7 +53,7 @@ def command(
     """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
     from chainsim.studies.stress.runs import seeded  # a single run needs no worker processes
 
-    loaded = _loaded(_expanded(request.sources), load)
+    loaded = _load_all(_expand_folders(request.sources), load)
     planned = [
         (source, scenario) for source, first in loaded for scenario in seeded(first, request.seeds)
     ]
@@ -98,7 +98,9 @@ def suite_name(source: str, scenario: Scenario) -> str:
     return f"{source.removeprefix('./')}, seed {scenario.seed}"
 
 
-def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tuple[str, Scenario]]:
+def _load_all(
+    sources: Sequence[str], load: Callable[[str], Scenario]
+) -> list[tuple[str, Scenario]]:
     """Loads all scenarios. Raises ``Refused`` with the errors of all of them."""
     loaded, problems = [], []
     for source in sources:

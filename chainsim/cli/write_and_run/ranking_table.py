@@ -45,11 +45,11 @@ def ranking_view(
             yield Text(f"{rank:2} {command(row)}", no_wrap=True, overflow="ignore")
     remarks = list(notes(ranking))
     # Sentences on the harm that occurs even without an outage.
-    anyway = StressTables(ranking, ranking.assets[0]).anyway() if ranking.is_money else []
-    if remarks or anyway:
+    baseline_harm = StressTables(ranking, ranking.assets[0]).anyway() if ranking.is_money else []
+    if remarks or baseline_harm:
         yield Text()
-    if anyway:
-        yield Text(" ".join(anyway), STYLES["warning"])
+    if baseline_harm:
+        yield Text(" ".join(baseline_harm), STYLES["warning"])
     for note in remarks:
         yield Text(note.text, STYLES[note.tone])
         if note.example:

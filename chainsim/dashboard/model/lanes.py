@@ -46,7 +46,8 @@ class LaneState(IntEnum):
     VOTES = auto()
     OBSERVES = auto()
     ALL_IMPAIRED = auto()
-    """A fault of all validators sets none apart, and must not hide who leads."""
+    """A fault affects all validators alike. This ranks below ``LEADS``, to keep the leader
+    visible."""
     LEADS = auto()
     IMPAIRED = auto()
     """A fault affects it, such as a slow disk, but it keeps running."""
@@ -66,7 +67,8 @@ class LaneState(IntEnum):
     FROZEN = auto()
     DOWN = auto()
     CANNOT_VOTE = auto()
-    """A full disk or a halt may also end the process, and is the better reason."""
+    """This ranks above ``DOWN``: if a full disk or a halt ends the process, it is the real
+    cause."""
     REMOVED = auto()
 
 
@@ -84,7 +86,7 @@ class Mark(NamedTuple):
     fault: int | None = None
     """The index of the fault that impairs the validator or makes it Byzantine."""
     side: int = 0
-    """The place of its side among those of a split, or of its branch among those of a fork."""
+    """The index of the validator's side of a partition, or of its branch of a fork."""
     size: int = 0
     """The number of validators on its side."""
 
@@ -123,6 +125,7 @@ class LaneLog:
         self._acts: Final[dict[tuple[NodeId, LaneState], array[int]]] = defaultdict(_times)
         """The times at which each node did something that takes only an instant."""
         self._conditions: Final[dict[NodeId, list[tuple[int, Mark]]]] = defaultdict(list)
+        """Node -> (time, new mark) for each time that it stopped, was cut off or recovered."""
         self._reached_us: Final[dict[NodeId, array[int]]] = defaultdict(_times)
         """When each node first reached each height, from 1."""
         self._height = 0
@@ -139,18 +142,20 @@ class LaneLog:
         """The wait of each final request, in the order of ``_final_us``."""
         self._longest_us: Final = lru_cache(1024)(self._longest_between)
         self._busy_us = 0
+        """The time of the latest activity of a request, node or fault."""
         self._idle: Final[list[tuple[int, int]]] = []
-        """The past idle times, as (from, until). The next one would begin at ``_busy_us``."""
+        """The past idle periods, as (from, until)."""
 
         subscribe, protocol = simulation.recorder.subscribe, self.history.protocol
         if protocol.shows_votes:
             proposal, *votes = protocol.agreement
-            # Without rounds, a deposed leader that proposes in its old view leads no validator.
+            # Where the leader rotates with each block (``rounds``), a proposal shows who leads.
+            # Elsewhere it may come from a deposed leader, so ``_terms`` marks the leader instead.
             proposes = LaneState.LEADS if protocol.rounds else LaneState.VOTES
             subscribe(records.Signed, partial(self._act, proposes), [proposal])
             subscribe(records.Signed, self._on_vote, votes)
         subscribe(records.Reached, partial(self._act, LaneState.LEADS), [LEADER_ELECTED])
-        # Not the signed message: a validator signs an old one again for a peer that reboots.
+        # This uses the event, not the signed message, which is sent again for a peer that reboots.
         wants_leader = partial(self._act, LaneState.WANTS_LEADER)
         subscribe(records.Reached, wants_leader, ["view-change-started"])
         subscribe(records.Executed, self._on_height)
@@ -260,17 +265,18 @@ class LaneLog:
         reached_us.extend([record.at_us] * (record.sequence - len(reached_us)))
         self._height = max(self._height, record.sequence)
         history = self.history
-        # Under load, a validator may trail by many blocks in whose votes it has taken part.
+        # Trailing alone is no sign of catching up: under load, a validator may execute late the
+        # blocks that it has voted for.
         has_voted = (record.node, record.sequence) in self._voted
         self._voted.discard((record.node, record.sequence))
         has_missed = self._height - record.sequence > MAX_LAG and not has_voted
         if has_missed or isinstance(record, records.Installed):
             self._act(LaneState.CATCHES_UP, record)
-        # An opaque protocol shows no proposals or votes, so executions stand in for them.
+        # chainsim can't read the proposals and votes of an opaque protocol, so it shows executions.
         elif history.protocol.opaque and record.node == history.elected:
             self._act(LaneState.LEADS, record)
         elif history.protocol.opaque or record.node not in history.epochs.at(record.sequence):
-            self._act(LaneState.EXECUTES, record)  # all that shows of a node without votes
+            self._act(LaneState.EXECUTES, record)  # it has no votes to show
 
     def _on_change(self, record: records.Record) -> None:
         """Updates which nodes are down, frozen or cut off, after a change of a node or a fault."""

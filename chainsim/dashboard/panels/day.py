@@ -29,13 +29,14 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
     texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
-    # A trade's value counts in its currency, so that currency's line stands for the whole run.
+    # The home currency's totals come first, as "whole run", because they include the value of
+    # trades.
     cash_first = sorted(money.totals, key=lambda line: line.asset != market.currency)
     for number, line in enumerate(cash_first):
         outcomes = totals(market, line.asset, is_exact=False)
         texts.append(f"{'also' if number else 'whole run'}: {', '.join(outcomes)}")
         if scene.mode != "OVER" and market.standing["open"].get(line.asset):
-            # The open ones come last, and the gauge omits those that are due later.
+            # The line ends with the open value. Unlike the gauge, that includes what is due later.
             texts[-1] += " under way or due later"
     notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
     space = height - len(notes) - 2

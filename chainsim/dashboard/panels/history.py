@@ -1,7 +1,8 @@
 """The dashboard's history panel: faults, outages, changes of leader, and the harm to money.
 
-Each thing that happened is an ``Entry``. The entries are dealt onto pages by importance, so that
-the first page has those that matter most, and each page is then sorted by time.
+Each thing that happened is an ``Entry``. The entries are distributed over pages by importance, so
+that the first page has those that matter most, and each page is then sorted by time. A ``Scene``
+holds all that the dashboard knows at one moment; its mode is "OVER" once the run has ended.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class Entry(NamedTuple):
     brief: str = ""
     """A shorter wording for when space is scarce: it counts nodes instead of naming them."""
     weight: int = 0
-    """Within a rank, a heavier entry comes first, and then a later one."""
+    """Within a rank, entries with more weight come first; at equal weight, the latest does."""
 
 
 def history(scene: Scene, width: int, height: int) -> list[Row]:
@@ -69,11 +70,11 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     entries.sort(key=lambda entry: (entry.rank, -entry.weight, -entry.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
     used = 0
-    # Later pages are worded only if the user turns to them.
-    for place, entry in enumerate(entries):
+    # Laying out text is slow, so the loop stops once the page that the user wants is full.
+    for index, entry in enumerate(entries):
         # Use the brief wording if the full one would push a fault or an outage off the first page.
         important_later = sum(
-            other.rank <= Rank.OUTAGE for other in entries[place + 1 : place + height]
+            other.rank <= Rank.OUTAGE for other in entries[index + 1 : index + height]
         )
         rows = _rows(scene, entry, entry.text, width, height - 1)
         if entry.brief and not pages[1:] and used + len(rows) + important_later >= height:
@@ -97,10 +98,11 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> list[Row]:
-    """Wraps ``text``, a wording of the entry, and adds its length. What is over is drawn dim."""
+    """Returns the entry's rows: time, mark and the wrapped ``text``, with the duration at the right
+    edge. An entry that has ended is drawn dim."""
     time = "" if entry.at_us == NEVER_US else time_words(scene, entry.at_us)
-    # In a run of days, a time may have its day.
     label = "in total" if entry.rank is Rank.MONEY else time
+    # After the first day a time may include its day, which needs a wider column.
     head = f" {label:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
     style = "" if entry.rank is Rank.FORK or entry.length == _lasting(scene) else "dim"
     space = width - len(head) - 3
@@ -114,7 +116,7 @@ def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> 
 
 
 def _lasting(scene: Scene) -> str:
-    """The length to show for something that has not ended."""
+    """Returns the text that stands in place of a duration for something that has not ended."""
     return "to end" if scene.mode == "OVER" else "to now"
 
 
@@ -139,16 +141,17 @@ def _faults(scene: Scene) -> Iterator[Entry]:
                 yield Entry(at_us, Rank.PLANNED, (mark[0], "dim"), text, weight=-at_us)
             continue
         rank, length = Rank.FAULT, ""
-        # A software bug strikes once, but lasts while its validator has a wrong state.
-        lasts = fault.kind == "diverge" and not diverged.isdisjoint(fault_periods[-1].nodes)
+        # The fault "diverge" corrupts a validator's state once. It counts as lasting for as long as
+        # that state stays wrong.
+        is_diverged = fault.kind == "diverge" and not diverged.isdisjoint(fault_periods[-1].nodes)
         # `EVENTS` are faults without a length, such as a proposed change of validators. Whether
         # one took effect is known only at the run's end.
         is_known = scene.mode == "OVER" or fault.kind not in EVENTS
         if is_known and all(line.no_effect for line in fault_periods):
             length = "no effect"
-        elif fault.kind in EVENTS and not lasts:
+        elif fault.kind in EVENTS and not is_diverged:
             pass
-        elif lasts or any(line.until_us is None for line in fault_periods):
+        elif is_diverged or any(line.until_us is None for line in fault_periods):
             rank, length = Rank.ACTIVE, _lasting(scene)
         elif (count := len({line.from_us for line in fault_periods})) > 1:
             length = f"{count:,} times"
@@ -186,14 +189,15 @@ def _service(scene: Scene) -> Iterator[Entry]:
 
 
 def _changes(scene: Scene) -> Iterator[Entry]:
-    """Yields the takeovers, proofs of guilt, changes of members, and halts of tokens."""
+    """Yields the changes of leader or members, the proofs of misbehaviour, and the trading
+    halts."""
     name = scene.info.name
-    # With rounds, every block has another leader.
+    # Where the leader rotates with every block (``rounds``), a new leader is no news.
     if not scene.info.protocol.rounds:
         for before, lead in pairwise(scene.model.history.leads):
             if before.node and lead.node and lead.node != before.node:
                 yield Entry(lead.at_us, Rank.CHANGE, LEADS, f"{name(lead.node)} took over")
-    # The latest notice on a token that is halted now is the start of that halt.
+    # If trading in a token is halted now, the latest notice about that token announced the halt.
     latest = {
         notice.series: notice for notice in scene.model.milestones if isinstance(notice, Notice)
     }
@@ -209,7 +213,7 @@ def _changes(scene: Scene) -> Iterator[Entry]:
 
 
 def _money(scene: Scene) -> Iterator[Entry]:
-    """Yields the whole run's value that has failed, or has settled late or later than planned."""
+    """Yields, for each asset, the run's total value that failed, settled late or was delayed."""
     if not scene.info.has_assets:
         return
     market, units = scene.market, scene.model.subjects.units
@@ -219,7 +223,8 @@ def _money(scene: Scene) -> Iterator[Entry]:
         if market.is_late:
             sums.append((" settled late", "", line.late))
         if market.is_delayed:
-            # A deal has several transactions, so its delay may exceed the longest wait for one.
+            # A *deal* (a trade or payment) may take several transactions, so this delay can exceed
+            # the longest wait for a single transaction.
             delay = f"; worst deal {long_duration(line.longest_delay_us)}"
             sums.append((" delayed", delay, line.delayed))
         for label, detail, part in sums:

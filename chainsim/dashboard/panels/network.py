@@ -21,7 +21,7 @@ LOSSES: Final = {
     "unknown": "as the receiver was unknown",
     "loss": "on unreliable links",
 }
-"""Why messages were lost. Any other cause is the kind of a fault."""
+"""The wording of each cause of lost messages. A cause that is not listed is the kind of a fault."""
 
 
 def network(scene: Scene, width: int, height: int) -> list[Row]:

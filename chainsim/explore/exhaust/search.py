@@ -1,14 +1,13 @@
-"""The model checker's breadth-first search, which checks every global state for safety and
-deadlock.
+"""The model checker's breadth-first search, which checks each state for safety and deadlock.
 
 A *global state* is a tuple with one ``Local`` (the state of a single replica) for each honest
 replica. Honest replicas that lead no view within the bound are interchangeable, so states that
 differ only by their names count as one.
 
-Without ``--plain``, votes for one digest are delivered together once they form a quorum, since
-fewer trigger no action. Likewise, a VIEW-CHANGE is delivered only when it triggers an action, or
-with the NEW-VIEW that names it. Tests compare this with the plain search in view 0, with and
-without an equivocator.
+To keep the search small, votes for one digest are delivered together once they form a quorum, since
+fewer votes trigger no action. Likewise, a VIEW-CHANGE is delivered only when it triggers an action,
+or with the NEW-VIEW that names it. The option ``--plain`` turns this off, and tests compare the two
+modes.
 """
 
 from __future__ import annotations
@@ -88,7 +87,8 @@ class Search:
         self._parents: Final[list[int]] = []
         """For each of ``_states``, the index of the state that led to it; -1 for the first."""
         self._clashes: Final[dict[tuple[int, int], tuple[str, str] | None]] = {}
-        """Caches ``clash`` by the numbers of two replicas' ``Facts``."""
+        """The violation, if any, between two replicas' ``Facts`` (what they prepared and executed),
+        cached by the numbers of those facts."""
         self._explored = self._transitions = self._depth = 0
         self._wall_ns = wall_clock.now_ns()
 
@@ -127,9 +127,9 @@ class Search:
 
     # -- states -------------------------------------------------------------------------------
 
-    def _expand(self, at: int) -> Counterexample | None:
-        """Add the new successors of the state with index ``at``; return the first violation."""
-        state = self._unpacked(self._states[at])
+    def _expand(self, index: int) -> Counterexample | None:
+        """Add the new successors of the state at ``index``; return the first violation."""
+        state = self._unpacked(self._states[index])
         forms = _forms(state)
         stuck = True
         moves = self.actors.moves
@@ -143,13 +143,13 @@ class Search:
                 if key in self._seen:
                     continue
                 reached = (*state[:place], after, *state[place + 1 :])
-                self._add(reached, key, at)
+                self._add(reached, key, index)
                 if violation := self._violation(reached, place, len(self._states) - 1):
                     return violation
         facts = self.actors.facts
         if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
             what = "deadlock: work remains, but no step is possible"
-            return Counterexample("deadlock", "liveness", what, self._path_to(at))
+            return Counterexample("deadlock", "liveness", what, self._path_to(index))
         return None
 
     def _arriving(self, state: tuple[Local, ...], place: int) -> int:
@@ -225,8 +225,9 @@ class Search:
 def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> bool:
     """Whether replicas that have received all messages are deadlocked.
 
-    Without time-outs, all must have executed. With time-outs, one execution or one running timer
-    suffices, because STATUS, which isn't explored, lets the others catch up. Always false with
+    Each replica is given as (its facts, its running timers). Without time-outs, all must have
+    executed. With time-outs, one execution or one running timer suffices: STATUS messages, which
+    the search doesn't model, would let the others catch up. The answer is always False with
     Byzantine validators, since a Byzantine primary may stay silent.
     """
     if bound.hostile:
@@ -237,8 +238,11 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> 
 
 
 def _forms(state: tuple[Local, ...]) -> list[int]:
-    """Return a state's key under each renaming of the replicas. Each key is the sum of the
-    replicas' own ``forms``, and the smallest one is canonical."""
+    """Return a state's integer key under each renaming of the interchangeable replicas.
+
+    States that differ only by a renaming have the same smallest key, which therefore identifies
+    them all. Each key is the sum of the replicas' own ``forms`` for that renaming.
+    """
     return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 

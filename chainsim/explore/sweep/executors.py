@@ -1,8 +1,11 @@
 """Opens the executor that runs the seeds of a search: this process, a process pool, or a cluster.
 
 The search takes any ``concurrent.futures.Executor``. ``workers`` chooses one from the options
-``--jobs``, ``--executor`` and ``--twice``. *Drawn* behaviours are the Byzantine behaviours that the
-search may pick at random; like protocols, they may be the user's own code.
+``--jobs``, ``--executor`` and ``--twice``.
+
+Worker processes must be able to import the user's own classes: a protocol that a scenario names, or
+a Byzantine behaviour. The argument ``drawn`` lists the behaviours that the search may add to the
+scenarios at random.
 """
 
 from __future__ import annotations
@@ -71,18 +74,22 @@ def workers(
 ) -> Iterator[tuple[Executor, int]]:
     """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its number of workers.
 
-    If ``jobs`` is None, local work uses every core, once a sweep proves long (``OnDemand``).
-    If those workers can't start, ``say`` gets a note, and the work stays in this process.
-    ``twice`` repeats each chunk and compares digests, under two hash seeds unless the protocol may
-    rely on a fixed one. A cluster's workers must have the user's code in ``scenarios`` and among
-    the ``drawn`` behaviours; ``say`` reports those that are rejected. Raises ``Refused``.
+    If ``jobs`` is None, the work begins in this process, and spreads over all cores once it has
+    proved long. If the workers then can't start, ``say`` gets a note, and the work stays here.
+
+    ``twice`` tests determinism: every seed runs twice, and the hashes of the two traces are
+    compared. The two runs get different values of PYTHONHASHSEED, unless the user's protocol is
+    allowed to rely on a fixed value.
+
+    On a cluster, ``say`` also reports the workers that are rejected because they lack the user's
+    code. Raises ``Refused`` if the options can't be combined or the cluster can't be reached.
     """
     scenarios = tuple(scenarios)
     seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
     is_automatic = jobs is None
     if jobs is None:
         jobs = _default_jobs(where, code_in(scenarios, drawn), twice=twice)
-    # Scripts and notebooks have no ``__main__`` guard, so local processes must not execute them.
+    # Spawned processes would run the user's script again; ``WithoutMain`` prevents that.
     if where == LOCAL and twice:
         one, other = HASH_SEEDS if seed is None else (str(seed), str(seed))
         with Processes(jobs, one) as first, Processes(jobs, other) as second:
@@ -113,7 +120,8 @@ def workers(
 
 
 def _default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
-    """The number of jobs that keeps every local core busy, if workers can import ``code``."""
+    """Return the number of jobs that keeps every local core busy. It is 1 on a cluster, and if some
+    of the user's ``code`` is defined in the main script, which workers can't import."""
     if where != LOCAL or any(name.startswith("__main__:") for name in code):
         return 1
     processes_per_job = 2 if twice else 1

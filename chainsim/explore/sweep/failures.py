@@ -1,7 +1,8 @@
 """Groups the failures of a sweep (one scenario under many seeds), to report each bug once.
 
 Runs are grouped by their worst violation, and exceptions by their type and line. A ``Group`` keeps
-the details of its first failure only. ``Node`` is the base class of users' own protocols.
+the details of its first failure only. To *shrink* a failure is to find a smaller scenario that
+fails in the same way. ``Node`` is the base class of users' own protocols.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ class Group(msgspec.Struct, kw_only=True):
     scenario: str = ""
     """The scenario of its first failure as TOML; empty if it wasn't recorded."""
     category: str = ""
-    """The broken claim or the kind of finding, if its check has several."""
+    """The sort of violation within the check, if the check distinguishes several."""
     ledger_only: bool = False
     """Whether its first failure occurred on a ledger without a network."""
     repeat: str = ""
@@ -52,13 +53,13 @@ class Group(msgspec.Struct, kw_only=True):
     exception: str = ""
     """The type and line of a ``Node``'s exception."""
     seems_diskless: bool = False
-    """Whether a node restarted in its first failure without having written anything."""
+    """Whether a node restarted in its first failure without having written anything to disk."""
     needs_hash_seed: bool = False
-    """Whether the remedy is a fixed ``PYTHONHASHSEED``, as after a loop over a set, so that
-    shrinking is of no use."""
+    """Whether the failure goes away with a fixed ``PYTHONHASHSEED``, as when the protocol loops
+    over a set. Shrinking such a failure is of no use."""
     recorded_by: str = ""
-    """The version that recorded its first failure, if a resumed sweep could not repeat that. The
-    failure then stands as recorded, and no run of it is saved."""
+    """The chainsim version that found the first failure, if a resumed sweep could not reproduce it.
+    The failure is then reported from the saved record, without a run folder."""
 
     @property
     def title(self) -> str:
@@ -70,8 +71,8 @@ class Group(msgspec.Struct, kw_only=True):
 
     @property
     def is_mismatch(self) -> bool:
-        """Whether two executions of a seed differed. No single run shows that, so none can be
-        shrunk, and the run in ``run_dir`` need not be the one that differed."""
+        """Whether the failure is that two executions of one seed differed. A single run can't show
+        that, so it can't be shrunk, and the run in ``run_dir`` may look normal."""
         return self.check == determinism.CHECK
 
     @property

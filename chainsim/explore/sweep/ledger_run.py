@@ -1,12 +1,13 @@
 """Runs a scenario's transactions straight on a ledger, under the checks of money and execution.
 
 ``chainsim explore`` adds such runs to its seeds. They have no network and no consensus, so they
-test the ledger much faster. A *probed* run inserts random transactions into a market's own. An
-*obstructed* run changes the conditions of a deal between its steps.
+test the ledger much faster. There are three kinds: a plain run of the planned transactions; a
+*probed* run, which inserts random transactions among those of a ``market`` workload; and an
+*obstructed* run, which changes the conditions of a deal, say by a freeze, between its transactions.
 
-The run plays every client and a Byzantine leader: it also orders requests that no honest client
-sends. In some seeds, one validator also signs conflicting messages. Random choices are seeded by
-their block's time, so they stay the same when shrinking removes other blocks.
+The run plays every client and a Byzantine leader, so it also orders *irregular* requests, which no
+honest client sends. In some seeds, one validator also signs conflicting messages. Random choices
+are seeded by their block's time, so they stay the same when a failure is shrunk by removing blocks.
 """
 
 from __future__ import annotations
@@ -81,7 +82,7 @@ def run_probed(base: Scenario, seed: int) -> Outcome:
 
     A failing outcome includes a scenario whose script repeats every transaction sent.
     """
-    return _scripted(small_market(seeded(base, seed)), _Run.probed)
+    return _run_and_record(small_market(seeded(base, seed)), _Run.probed)
 
 
 def run_obstructed(base: Scenario, seed: int) -> Outcome:
@@ -89,17 +90,17 @@ def run_obstructed(base: Scenario, seed: int) -> Outcome:
 
     A failing outcome includes a scenario whose script repeats every transaction sent.
     """
-    return _scripted(few_deals(seeded(base, seed)), _Run.obstructed)
+    return _run_and_record(few_deals(seeded(base, seed)), _Run.obstructed)
 
 
 MARKET_RUNS: Final = (run_probed, run_obstructed)
 """The runs that a seed adds for a scenario with a ``market`` workload."""
 
 
-def _scripted(scenario: Scenario, blocks: Callable[[_Run], Blocks]) -> Outcome:
+def _run_and_record(scenario: Scenario, blocks: Callable[[_Run], Blocks]) -> Outcome:
     """Run the blocks; if they fail, attach a scenario that lists every transaction sent."""
     sent: list[Submission] = []
-    outcome = _judged(scenario, "", lambda run: run.recorded(blocks(run), sent))
+    outcome = _run_with_checks(scenario, "", lambda run: run.recorded(blocks(run), sent))
     toml = resolved_toml(as_script(scenario, sent)) if outcome.found else ""
     return replace(outcome, scenario=toml)
 
@@ -107,10 +108,10 @@ def _scripted(scenario: Scenario, blocks: Callable[[_Run], Blocks]) -> Outcome:
 def run_on_ledger(scenario: Scenario, *, without: str = "") -> Outcome:
     """Execute a scenario's blocks on a ledger, without a network. ``without`` names one of
     ``DISTURBANCES`` to switch off. An exception becomes the first violation."""
-    return _judged(scenario, without, _Run.planned)
+    return _run_with_checks(scenario, without, _Run.planned)
 
 
-def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) -> Outcome:
+def _run_with_checks(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) -> Outcome:
     """Execute the blocks under the checks, with the disturbance ``without`` switched off."""
     outcome = Outcome(
         seed=scenario.seed, found=(), unjudged=("liveness",), ledger_runs=1, ledger_only=True
@@ -140,7 +141,7 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
 
 
 def needed_for(failure: Found, scenario: Scenario) -> list[str]:
-    """The ``DISTURBANCES`` (snapshots, irregular requests) needed to reproduce a failure."""
+    """Return the ``DISTURBANCES`` without which the scenario no longer shows ``failure``."""
     return [
         disturbance
         for disturbance in DISTURBANCES
@@ -159,15 +160,16 @@ class _Run:
         self._scenario: Final = scenario
         self._keys: Final = keys
         # Draw this run's chances, in parts per million, of a snapshot after each block and of an
-        # irregular request. Both are drawn even if switched off, so that the other stays the same.
-        restores = stream.pick((0, 0, 0, PPM // 20, PPM // 4))
-        abuse = stream.pick((0, PPM // 20, PPM // 5))
+        # irregular request. Both are drawn even if one is switched off, so that the other keeps its
+        # value.
+        snapshot_ppm = stream.pick((0, 0, 0, PPM // 20, PPM // 4))
+        irregular_ppm = stream.pick((0, PPM // 20, PPM // 5))
         if without == Disturbance.IRREGULAR:
-            abuse = 0
-        self._restores: Final = 0 if without == Disturbance.SNAPSHOTS else restores
-        self._clients: Final = _Clients(genesis, keys, abuse)
+            irregular_ppm = 0
+        self._snapshot_ppm: Final = 0 if without == Disturbance.SNAPSHOTS else snapshot_ppm
+        self._clients: Final = _Clients(genesis, keys, irregular_ppm)
         self.chain: Final = BareChain(Ledger(genesis, None, verifier, protocol), keys)
-        self._lagging = Ledger(genesis, None, verifier, protocol)
+        self._spare = Ledger(genesis, None, verifier, protocol)
         self.transactions = 0
         byzantine = byzantine_validator(scenario.seed, genesis.committee)
         context = CheckContext(
@@ -180,7 +182,7 @@ class _Run:
             opening=opening_balances(genesis),
             genesis=genesis,
         )
-        names = (*CHECKS, Replayed.name) if self._restores else CHECKS
+        names = (*CHECKS, Replayed.name) if self._snapshot_ppm else CHECKS
         self.suite: Final = CheckSuite(context, (*names, *(scenario.expect.checks or ())))
         Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()
@@ -200,7 +202,7 @@ class _Run:
         return Prober(list(drawn_out(market, context)), context).blocks(lambda: self.ledger)
 
     def obstructed(self) -> Blocks:
-        """The market's blocks, with changes of the conditions of its steps."""
+        """The market's blocks, with transactions that change the conditions of its open deals."""
         market, context = self._market()
         return Obstructor(market.plan(context), lambda: self.ledger).blocks()
 
@@ -233,7 +235,7 @@ class _Run:
             stream = Stream(self._scenario.seed, f"explore/block/{at_us}")
             requests = tuple(self._clients.requests(submissions, self.chain, stream))
             self._execute(Batch(at_us, requests))
-            if stream.chance(self._restores):
+            if stream.chance(self._snapshot_ppm):
                 problems += self._restore()
         ledger, node = self.ledger, self.chain.node
         status = LedgerStatus(height=ledger.height, balances=balances_of(ledger))
@@ -255,9 +257,9 @@ class _Run:
 
     def _restore(self) -> Iterator[str]:
         """Switch to the spare ledger by installing a snapshot; describe any entry that changed."""
-        old, new = self.ledger, self._lagging
+        old, new = self.ledger, self._spare
         new.install(old.height, self.chain.time_us, *old.trees)
-        self.chain.ledger, self._lagging = new, old
+        self.chain.ledger, self._spare = new, old
         before, after = old.entries(), new.entries()
         if before != after:
             key = min(entry for entry in before | after if before.get(entry) != after.get(entry))
@@ -268,11 +270,12 @@ class _Run:
 class _Clients:
     """Numbers the requests of all parties, and adds some that the ledger must not execute."""
 
-    def __init__(self, genesis: Genesis, keys: Keys, abuse: int) -> None:
-        """``abuse`` is the probability of an irregular request before each regular one."""
+    def __init__(self, genesis: Genesis, keys: Keys, irregular_ppm: int) -> None:
+        """``irregular_ppm`` is the probability that an irregular request accompanies a regular
+        one."""
         self._window: Final = genesis.policies.request_window
         self._keys: Final = keys
-        self._abuse: Final = abuse
+        self._irregular_ppm: Final = irregular_ppm
         self._numbers: Final[dict[str, int]] = {}
         self._sent: Final[list[Request]] = []
 
@@ -281,7 +284,7 @@ class _Clients:
     ) -> Iterator[Request]:
         """Build one block's requests with the parties' current keys, adding some invalid ones."""
         for submission in submissions:
-            party, is_irregular = submission.party, stream.chance(self._abuse)
+            party, is_irregular = submission.party, stream.chance(self._irregular_ppm)
             gap = stream.below(MAX_SKIP * self._window) if is_irregular else 0
             number = self._numbers[party] = self._numbers.get(party, 0) + 1 + gap
             request = chain.request(party, number, submission.operation, submission.cosigners)

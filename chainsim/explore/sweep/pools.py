@@ -78,7 +78,8 @@ class Workers(ProcessPoolExecutor):
             self.shutdown(wait=False, cancel_futures=True)
             for process in processes.values():
                 process.terminate()
-            results._writer.close()  # noqa: SLF001 - or the manager may wait for a torn result
+            # A killed worker may have written half a result, for which the manager would wait.
+            results._writer.close()  # noqa: SLF001
             if manager is not None and manager.is_alive():
                 manager.join()
 
@@ -143,8 +144,8 @@ def workers_if_possible(
 ) -> Executor | None:
     """Start workers that the user didn't ask for, or ``say`` why they can't and return None.
 
-    They answer a trivial task first. So a worker that dies later was killed by its work, which
-    must not be repeated in this process.
+    The workers must first answer a trivial task. That tells a failure to start, after which the
+    work can go on in this process, from a later crash caused by the work itself.
     """
     reason = "they ended or hung before their first task"
     try:

@@ -148,7 +148,8 @@ class Sweep:
         self._digests[index] = digest
 
     def add_unreached(self, failure: Outcome) -> None:
-        """Count a failure from the journal whose seed the sweep didn't reach before it ended."""
+        """Count a failure that an earlier sweep journalled, at a seed that this one didn't
+        reach."""
         self.runs += 1
         self.resumed += 1
         self.unrecorded += 1
@@ -164,7 +165,7 @@ class Sweep:
 
     @property
     def nothing_decided(self) -> bool:
-        """Whether seeds ran without a failure, but decided nothing, so safety went untested."""
+        """Whether no seed failed, but none decided a block either, so that safety went untested."""
         return self.runs > 0 and not self.failures and self.unjudged["safety"] == self.runs
 
     @property
@@ -210,9 +211,11 @@ def sweep(
 ) -> Sweep:
     """Run seeds ``first`` to ``last - 1`` on an executor with ``jobs`` workers.
 
-    With a time limit, seeds are submitted singly and never queued, each with the time that is left,
-    so that workers need no common clock. ``search`` replaces the one that the strategy would
-    create, so that the caller can read its results.
+    With a time limit, seeds are submitted one by one and never queued. Each is told how much time
+    is left, so that workers need no common clock. ``tell`` receives progress.
+
+    Some strategies learn from earlier seeds, through a ``Feedback`` object. A caller that wants to
+    read that object afterwards passes its own as ``search``.
     """
     with time_limit(limit_s):
         return _Dispatcher(job, first, last, executor, jobs, journal, tell, search).run()
@@ -295,9 +298,10 @@ class _Dispatcher:
             future.cancel()
             self._sweep.interrupted_seeds += range(first, first + count)
         self._sweep.interrupted_seeds.sort()
-        if self._stopped:  # the sweep ends at its first failure, with any number of jobs
+        if self._stopped:  # seeds after the first failure are unwanted, not interrupted
             self._sweep.interrupted_seeds.clear()
-        # Only the search for the worst attack can learn from results with seeds missing in between.
+        # The remaining chunks have gaps between them. Only a search with a ``goal``, which just
+        # keeps the worst attack, may still learn from them.
         if self._job.goal is None:
             self._search = None
         while self._finished and not self._stopped:
@@ -305,7 +309,8 @@ class _Dispatcher:
             self._merge(self._next, self._finished[self._next])
 
     def _judge_unreached(self) -> None:
-        """Count the journal's failures that an early end has left out, unless they pass now."""
+        """Run again the journal's failing seeds that this sweep didn't reach, and count those that
+        still fail. If no time is left for that, the recorded failure counts."""
         for recorded in self._unreached.values():
             failure: Outcome | None = recorded
             with suppress(Abandoned), grace():
@@ -315,7 +320,8 @@ class _Dispatcher:
                 self._sweep.add_unreached(failure)
 
     def _goes_singly(self) -> bool:
-        """Whether seeds may be long, so that progress wouldn't show and Ctrl-C would lose much."""
+        """Whether to hand out seeds one by one. That is done if seeds may take long, because a
+        whole chunk would then show no progress, and Ctrl-C would lose much work."""
         totals = self._sweep
         is_quick = totals.busy_ns * CHUNK < totals.runs * LONG_CHUNK_NS
         return self._always_singly or not (self._on_progress is None or is_quick)
@@ -333,7 +339,7 @@ class _Dispatcher:
         return self._capacity if executor.has_workers else 1
 
     def _fill_queue(self) -> bool:
-        """Submit batches of seeds until the queue is full; False if none can be submitted now."""
+        """Submit chunks until the queue is full; return False if none can be submitted now."""
         search = self._search
         capacity = self._current_capacity()
         while len(self._pending) < capacity:
@@ -355,10 +361,10 @@ class _Dispatcher:
                 if saved.failures:
                     self._report_progress()
             else:
-                self._pending[self._submitted(*span, proposed)] = (number, *span)
+                self._pending[self._submit(*span, proposed)] = (number, *span)
         return True
 
-    def _submitted(self, first: int, count: int, proposed: tuple[Scenario, ...]) -> Future[Chunk]:
+    def _submit(self, first: int, count: int, proposed: tuple[Scenario, ...]) -> Future[Chunk]:
         seeds = range(first, first + count)
         recorded = tuple(self._unreached[seed] for seed in seeds if seed in self._unreached)
         try:
@@ -418,8 +424,9 @@ def _describe(error: BaseException) -> str:
 def _spans(
     first: int, last: int, journal: Journal | None, singly: Callable[[], bool]
 ) -> Iterator[tuple[int, int]]:
-    """Split seeds into batches (first seed, count) on fixed boundaries, so that saved ones match.
-    An unfinished batch is split into single seeds if ``singly()`` or if it was begun that way."""
+    """Split seeds into chunks (first seed, count). The boundaries are fixed, so that they match the
+    journal's. An unfinished chunk is split into single seeds if ``singly()`` is true, or if the
+    journal has some of its seeds already."""
     while first < last:
         end = min(last, (first // CHUNK + 1) * CHUNK)
         finished = journal and journal.done(first, end - first)

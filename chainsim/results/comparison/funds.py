@@ -1,10 +1,10 @@
-"""Finds the steps and deals whose money a payment or trade lacked because of the faults.
+"""Finds the missing incoming payments that left a payer short of money in a run with faults.
 
-A *step* is a planned transaction, and a *deal* a trade or queued payment. If a fault delays A's
-payment to B, and B therefore can't pay C, ``Funds.lacking`` names A's payment for B's postings.
-The largest missing amounts count until they cover the deficit, and so does any amount that would
-cover it alone. If the sender of such an amount lacked money too, the chain is followed to its
-start. These rules also apply if the payment's own sender was absent.
+If a fault delays A's payment to B, and B therefore can't pay C, then ``Funds.lacking`` names A's
+payment when it is given B's postings. ``delays`` uses this to trace a delay back to its cause.
+
+The input is a list of ``Pair`` objects. Each has the outcomes, with and without faults, of one
+planned transaction (a *step*) or of a trade or queued payment that the step opened (a *deal*).
 """
 
 from __future__ import annotations
@@ -23,12 +23,15 @@ from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import BalanceKey
 
 Gap = tuple[int, int, int, Pair]
-"""(from, until, amount, pair): a step or deal left a balance lower than without faults."""
+"""(from_us, until_us, amount, pair): during this time, a balance was lower by ``amount`` than
+without faults, because the pair's step or deal came late or ended differently."""
 
 
-class _Sum:
-    """Answers how large the sum of some gaps is at a given time. A posting is passed as a gap that
-    never ends."""
+class _GapSum:
+    """The sum of some gaps as a function of time.
+
+    It also serves to sum up the changes of a balance: each is passed as a gap that never ends.
+    """
 
     def __init__(self, gaps: Iterable[Gap]) -> None:
         self._gaps: Final = sorted(gaps, key=itemgetter(0))
@@ -42,12 +45,13 @@ class _Sum:
         return self._totals[bisect_right(self._changes, at_us, key=itemgetter(0))]
 
     def oldest(self, at_us: int) -> Pair:
-        """The pair of the first gap that is open at a time; there must be one."""
+        """Return the pair of the earliest gap that is open at ``at_us``. Some gap must be open."""
         return self._gaps[bisect_right(self._ends_us, at_us)][3]
 
 
 class Funds:
-    """The free balances of the run with faults, and what each party's steps left missing."""
+    """The spendable balances in the run with faults, and the amounts that were missing from
+    them."""
 
     def __init__(self, pairs: Iterable[Pair], opening: Mapping[BalanceKey, int]) -> None:
         moves = defaultdict[BalanceKey, list[Gap]](list)
@@ -66,15 +70,21 @@ class Funds:
                         (baseline.at_us, actual.at_us, expected[key], pair)
                     )
         self._opening: Final = opening
-        self._moved: Final = {key: _Sum(moves[key]) for key in gaps}
-        self._missing: Final = {key: list(map(_Sum, gaps[key].values())) for key in gaps}
+        self._moved: Final = {key: _GapSum(moves[key]) for key in gaps}
+        """Balance -> its net change since the opening, in the run with faults."""
+        self._missing: Final = {key: list(map(_GapSum, gaps[key].values())) for key in gaps}
+        """Balance -> its gaps, summed separately for each party whose steps caused them."""
 
     def lacking(
         self, postings: Iterable[Posting], at_us: int, at_least: int = 0
     ) -> Iterator[tuple[Pair, str]]:
-        """Yields the steps or deals whose missing money ``postings`` needed at ``at_us``, at most
-        one per party and balance, each with the account that lacked it. The deficit is taken to be
-        ``at_least`` this large."""
+        """Yield (pair, account) for the missing money that ``postings`` needed at ``at_us``.
+
+        For each balance that was too low, the parties are taken in descending order of their
+        missing amounts, until these cover the deficit. A further party is included if its amount
+        alone would cover the deficit. Each party is represented by the pair of its oldest open gap.
+        The deficit is assumed to be no smaller than ``at_least``.
+        """
         for key, delta in net_funds(postings).items():
             if delta >= 0 or key not in self._missing:
                 continue

@@ -1,8 +1,11 @@
-"""Finds the related transactions that two runs of one plan executed in a different order.
+"""Finds related transactions whose order the faults have swapped, to explain a changed outcome.
 
-A ``Pair`` holds the outcomes of one planned transaction (a *step*) or trade without faults
-(*undisturbed*) and with them (*disturbed*). Pairs are related if they share a *key*, such as an
-account. The ``swapped_by_`` functions decide whether a Byzantine leader caused a swap.
+A scenario is run without faults (*undisturbed*) and with them (*disturbed*). A ``Pair`` holds both
+outcomes of one planned transaction (a *step*) or trade, including its position in each chain. Pairs
+are related if they share a *key*, such as an account.
+
+The ``swapped_by_`` functions decide whether a Byzantine leader caused a swap. Their ``slow`` came
+first without faults, and ``fast`` overtook it.
 """
 
 from __future__ import annotations
@@ -50,7 +53,7 @@ class Overtaking:
         """Pairs that precede ``pair`` only in the run without faults; at most one for each key."""
         slowest = (
             sequence.last[count - 1]
-            for sequence in self._on(keys)
+            for sequence in self._sequences_of(keys)
             if (count := bisect_left(sequence.positions, pair.undisturbed.position))
         )
         return [other for other in slowest if _DISTURBED(other) > _DISTURBED(pair)]
@@ -59,13 +62,13 @@ class Overtaking:
         """Pairs that precede ``pair`` only in the run with faults; at most one for each key."""
         fastest = (
             sequence.first[count]
-            for sequence in self._on(keys)
+            for sequence in self._sequences_of(keys)
             if (count := bisect_right(sequence.positions, pair.undisturbed.position))
             < len(sequence.first)
         )
         return [other for other in fastest if _DISTURBED(other) < _DISTURBED(pair)]
 
-    def _on(self, keys: Iterable[Key]) -> list[_Sequence]:
+    def _sequences_of(self, keys: Iterable[Key]) -> list[_Sequence]:
         return [self._sequences[key] for key in keys if key in self._sequences]
 
     @cached_property
@@ -80,8 +83,11 @@ class Overtaking:
 def swapped_by_split(
     slow: Pair, fast: Pair, history: History, faults: Sequence[Fault]
 ) -> Cause | None:
-    """Blame the leader that split a block between two payments of one payer, if the version with
-    ``fast`` in place of ``slow`` was decided."""
+    """Return the leader as the cause if it swapped two payments of one payer by a double spend.
+
+    In that attack (``SpendTwice``), the leader proposes two versions of a block, with one payment
+    in each. The payments are swapped if the version with ``fast`` is decided.
+    """
     proposed_us = fast.row.batch.proposed_us if fast.row and fast.row.batch else None
     if proposed_us is None or slow.step.party != fast.step.party:
         return None
@@ -94,6 +100,7 @@ def swapped_by_split(
         if not all(fault.selects(pair.step.party, pair.step.type) for pair in (slow, fast)):
             continue
         leader = history.leader_before(proposed_us + 1)
+        # ``deeds`` says whether and when one Byzantine node attacked in this period.
         for deeds in period.deeds or ():
             is_during = due_us <= (deeds.last_us or 0) and (deeds.first_us or 0) <= proposed_us
             if deeds.node == leader and deeds.attacked and is_during:
@@ -108,7 +115,7 @@ def swapped_by_leader(
     behind, ahead = slow.row, fast.row
     if not (behind and ahead and behind.batch and behind.batch is ahead.batch):
         return None
-    # A step that a fault held back would have come second under an honest leader too.
+    # If a fault made ``slow`` be sent later than ``fast``, an honest leader would swap them too.
     was_held_back = slow.is_late and (behind.sent_us or 0) > (ahead.sent_us or 0)
     proposed_us = behind.batch.proposed_us
     if was_held_back or proposed_us is None or (behind.position or ()) <= (ahead.position or ()):

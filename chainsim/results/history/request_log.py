@@ -1,10 +1,10 @@
 """Follows each request through the trace: when it was due, sent, executed and final.
 
-The scenario's *plan* lists the transactions to send (*steps*); a *verb*, such as ``pay``, is a
-group of steps. The simulator may *hold* a step until earlier ones have results. It then *offers*
-the step to its client, which gets a *ticket*, a running number, for it. A request is *final* once
-its client has accepted a result. The figures on throughput and waiting are computed from these
-rows.
+The scenario's *plan* lists the transactions to send (*steps*), which are identified by their index
+in it. A *verb*, such as ``pay``, is a group of steps. The simulator may *hold* a step until earlier
+ones have results. It then *offers* the step to its client, under a running number, the *ticket*. A
+request is *final* once its client has accepted a result. After a fork, the *agreed chain* is the
+branch that the run's results follow. Throughput and waiting times are computed from these rows.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Agreement(msgspec.Struct, gc=False):
 
 
 class RequestRow(msgspec.Struct, gc=False):
-    """One request; each time is None until that step happens."""
+    """One request; each time is None until the request gets that far."""
 
     client: NodeId
     ticket: int
@@ -93,15 +93,16 @@ class RequestRow(msgspec.Struct, gc=False):
     waited_for: int | None = None
     """The position of the last step that the request waited for, if any."""
     cleans_up: int | None = None
-    """For the clean-up of a verb: the position of the step at which that verb failed."""
+    """If the request undoes part of a failed verb: the index of the step at which the verb
+    failed."""
     position: Position | None = None
     """The place in the agreed chain of the receipt that is the request's result."""
     chain_code: str = ""
     """The code of the receipt at ``position``. After a fork, the client may have got another
     one."""
     prompt: tuple[tuple[int, int], ...] = ()
-    """The intervals in which the request only waited for preceding steps that ran without delay.
-    They don't count as its own wait."""
+    """(from, until) intervals in which the request waited only for earlier steps that ran on time.
+    They are not counted as its own wait."""
 
     @property
     def detail(self) -> str:
@@ -152,10 +153,12 @@ class RequestLog:
         self.candidates: Final[set[NodeId]] = set()
         """The nodes that currently have access as candidates for the validator set."""
         self.seats: Final[dict[int, Seat]] = {}
+        """Step -> the outcome of its change of the validator set; ``seated_us`` has the time."""
         self.seated_us: Final[dict[int | None, int]] = {}
         self.lanes: Final[list[records.LaneEnded]] = []
+        """One record for each customer whose move to another custodian has ended."""
         self.dropped: Final[dict[int, Dropped]] = {}
-        """The steps of the verbs that have ended without them, by position."""
+        """The steps that were never sent, because their verb ended first."""
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps that the plan skipped because a client was absent, each with that client."""
         self.absent: Final[dict[int, NodeId]] = {}
@@ -164,7 +167,7 @@ class RequestLog:
         """The central bank's tests of the network, which are not among ``rows``."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self.copies: Final[set[Position]] = set()
-        """The receipts that are no result, because their request was decided more than once."""
+        """The positions of surplus receipts, of requests that were decided more than once."""
         self._branch: Final = FollowedBranch()
         self.tickets: Final[Counter[NodeId]] = Counter()
         """The last ticket of each client."""
@@ -195,7 +198,8 @@ class RequestLog:
         recorder.subscribe(Installed, self._extends_chain)
 
     def restart(self, branch: FollowedBranch) -> None:
-        """Forgets the chain's receipts. Pass each block of ``branch`` to ``on_block`` next."""
+        """Forgets all receipts, because another branch of a fork has become the agreed chain. The
+        caller then passes each block of ``branch`` to ``on_block``."""
         self._branch.adopt(branch)
         self.copies.clear()
         for row in (*self._by_digest.values(), *self._unclaimed.values()):
@@ -320,8 +324,9 @@ class RequestLog:
     def _execute(
         self, row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool
     ) -> None:
-        """Note an execution of a request. Its result is the receipt that uses up its number, or
-        else its first receipt."""
+        """Note an execution of a request, which may be executed several times. Its result is the
+        first receipt that uses up its request number; a code in ``ENVELOPE`` doesn't. If there is
+        no such receipt, the first one counts."""
         position = receipt.height, receipt.index
         if is_agreed:
             if row.position and receipt.code in ENVELOPE:

@@ -1,9 +1,12 @@
 """Finds the clients that wait only because Byzantine nodes censor their requests.
 
-The dispatcher goes on without a waiting client only if the network serves others. In a quiet market
-no other result shows that, so a censored request would pass for an outage, and hold up all later
-steps (planned transactions). Censorship takes more than f validators; fewer only cost a change of
-leader. A request that is sent through one particular entry node can also be kept out by that node.
+The dispatcher sends the planned transactions (*steps*), and holds a step until the earlier ones
+that it depends on have results. If one client gets no result while others do, it goes on without
+that client. But when there is little traffic, it can't tell censorship from an outage, and would
+wait forever. This module tells it which clients are censored.
+
+Censorship takes more than f validators; fewer only cost a change of leader. A request that is sent
+through one particular *entry node* can also be kept out by that node alone.
 """
 
 from __future__ import annotations
@@ -38,20 +41,22 @@ class Censored:
     ) -> None:
         self._availability: Final = availability
         self._voting: Final = availability.voting
-        self._has_addressed = False
+        self._has_seen_via = False
         """Whether any request so far had an entry node of its own."""
         self._fault: Final = fault
         self._plan: Final = plan
         self._parties: Final = parties
         self._unsigned: Final[dict[NodeId, deque[Submission]]] = defaultdict(deque)
+        """Client -> the steps that it was given and has not sent yet."""
         self._open: Final[dict[NodeId, dict[int, Submission]]] = defaultdict(dict)
+        """Client -> its sent steps without a result, by request number."""
         self._censors: dict[int, ByzantineFault] = {}
         self._is_selective: Final[dict[int, bool]] = {}
         """Fault index -> whether that Byzantine fault censors some transactions, but not all."""
         self._victims: Final[dict[int, str]] = {}
         """Fault index -> the party that it censors, for faults that choose their own victim."""
         self._holds_up: Final[dict[NodeId, bool]] = {}
-        """For each censored client, whether going on without it would release other steps."""
+        """Censored client -> whether other steps may be waiting for one of its open steps."""
 
     @property
     def clients(self) -> frozenset[NodeId]:
@@ -60,6 +65,7 @@ class Censored:
 
     @property
     def has_seen_attack(self) -> bool:
+        """Whether any Byzantine fault has been active so far."""
         return bool(self._is_selective)
 
     def on_conditions(self) -> None:
@@ -69,17 +75,17 @@ class Censored:
             if not isinstance(fault := self._fault(index), ByzantineFault):
                 continue
             if index not in self._is_selective:
-                # A coalition that forks holds a payment only until it has split a block.
+                # An attack that forks (``CONFLICTS``) censors only briefly, so it doesn't count.
                 censors = fault.traits.CENSORS and not fault.traits.CONFLICTS
                 parties = self._parties.values()
                 self._is_selective[index] = censors and not stops_all(fault, self._plan, parties)
             if self._is_selective[index]:
                 self._censors[index] = fault
-        for client in list(self._open if self._censors or self._has_addressed else self._holds_up):
+        for client in list(self._open if self._censors or self._has_seen_via else self._holds_up):
             self._review(client)
 
     def on_offered(self, record: Offered) -> None:
-        if record.step is UNSET:  # a probe, or another request outside the plan
+        if record.step is UNSET:  # a request outside the plan, such as a test of the network
             party = self._parties.get(record.node, "")
             step = Submission(record.at_us, party, "NOOP", b"", ordering="none")
         else:
@@ -92,9 +98,9 @@ class Censored:
         unsigned = self._unsigned[client]
         if isinstance(answer, Submitted) and unsigned:
             step = self._open[client][answer.number] = unsigned.popleft()
-            if answer.via:  # a step outside the plan doesn't show it
+            if answer.via:  # the entry node; for a request outside the plan, only the answer has it
                 self._open[client][answer.number] = replace(step, via=answer.via)
-                self._has_addressed = True
+                self._has_seen_via = True
             for index, fault in self._censors.items():
                 if picks_own_victim(fault):
                     self._victims.setdefault(index, step.party)
@@ -102,7 +108,7 @@ class Censored:
             unsigned.pop()
         else:
             self._open[client].pop(answer.number, None)
-        return bool(self._censors or self._has_addressed) and self._review(client)
+        return bool(self._censors or self._has_seen_via) and self._review(client)
 
     def _review(self, client: NodeId) -> bool:
         """Decide again whether a client is censored; return whether its entry changed."""
@@ -115,6 +121,8 @@ class Censored:
         return before != self._holds_up.get(client)
 
     def _is_kept_out(self, client: NodeId, step: Submission) -> bool:
+        """Whether a step's entry node, or the running censors together, can keep it from a
+        block."""
         if step.via and self._availability.has_trouble_via(client, step.via):
             return True
         voting = self._voting

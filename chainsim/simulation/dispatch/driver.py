@@ -118,8 +118,8 @@ class DispatchDriver:
         block_limit: Callable[[Batch], str],
         on_withheld: Callable[[int, NodeId], None],
     ) -> None:
-        """Also tell the dispatcher the state of the network, which it needs if steps wait for
-        others.
+        """Also report the state of the network to the dispatcher. It needs that to decide whether a
+        step should go on waiting for an earlier one.
 
         Call this before the run. ``block_limit`` names the limit that a full block has reached.
         ``on_withheld`` is called when a step stays unsent because its client is offline.
@@ -141,6 +141,9 @@ class DispatchDriver:
         drive(self._dispatcher, self, event, event_id)
         if self._censored and isinstance(event, Answer) and self._censored.on_answer(event):
             self._report_conditions(event.at_us)
+
+    # The methods of ``Outlet``: send a step, wake the dispatcher later, report a step that an
+    # offline client can't send, report a verb's progress, and write a trace record.
 
     def submit(self, order: Submit, now_us: int, event_id: int) -> None:
         host = self._world.network.hosts[order.client]
@@ -183,7 +186,7 @@ class DispatchDriver:
         self.handle(EpochEntered(record.at_us, record.node, record.sequence))
 
     def _on_due(self, now_us: int, event_id: int, step: DispatchStep) -> None:
-        self._world.scheduler.bring_near(event_id)
+        self._world.scheduler.bring_near(event_id)  # required after ``push_far``
         self._planned -= 1
         if not self._world.closed:
             self.on_due(now_us, step)
@@ -202,6 +205,7 @@ class DispatchDriver:
             self._report_conditions(record.at_us)
 
     def _report_conditions(self, at_us: int) -> None:
+        """Tell the dispatcher the state of the network, including which clients are censored."""
         assert self._availability is not None
         assert self._censored is not None
         conditions = conditions_of(at_us, self._availability)

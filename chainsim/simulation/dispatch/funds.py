@@ -1,10 +1,10 @@
-"""Tells whether a payer can pay from its balance on the ledger, without money that is under way.
+"""Tells whether a payer can pay from its balance on the ledger, without waiting for incoming money.
 
-The dispatcher orders the steps (planned transactions) on each account. But if each payment waited
-for the one before it, that would limit a healthy network's load. So a step of a bulk workload, such
-as a replayed log of payments, doesn't wait for recent steps on its accounts: those planned less
-than ``block_interval`` plus ``request_timeout`` earlier. A transfer or a trade's acceptance takes
-this shortcut only if it is *covered*. Otherwise it may need money that is under way, and waits.
+The dispatcher normally sends a *step* (a planned transaction) only after the earlier steps on its
+accounts have finished. For a bulk workload, such as a replayed log of payments, that would limit
+the load. So such a step may be sent without waiting for the most recent steps, but only if it is
+*covered*: the payer has the money already. Otherwise the step may depend on a payment that is still
+under way, and waits for it. A ``Holding`` is an (account, asset).
 """
 
 from __future__ import annotations
@@ -39,6 +39,7 @@ class Funds:
         self._totals: Final[dict[DispatchStep, list[int]]] = {}
         """For each debit of a step that has not ended: ``_due`` up to and including that debit."""
         self.timeline: Final = Timeline(self._free)
+        """The balances as they would be if all steps had executed in their planned order."""
         for balance in opening:
             if balance.partition == "free":
                 self._free[balance.account, balance.asset] += balance.amount
@@ -63,7 +64,7 @@ class Funds:
             self._free[holding] = amount
 
     def on_ended(self, step: DispatchStep) -> None:
-        """Note that a block contains the step's success, or that the step is done."""
+        """Stop counting a step's debits as outstanding, because it has executed or is given up."""
         if self._totals.pop(step, None):
             for holding, amount in step.debits:
                 self._ended[holding] += amount
@@ -80,12 +81,13 @@ class Funds:
         return self._free[need.account, need.asset] >= need.amount
 
     def covers_as_planned(self, step: DispatchStep) -> bool:
-        """Whether the money of the steps that are planned before a step suffices for it."""
+        """Whether a step would have its funds if all steps executed in their planned order."""
         balance_before = self.timeline.balance_before
         return all(balance_before(holding, step.index) >= amount for holding, amount in step.debits)
 
     def covers(self, step: DispatchStep) -> bool:
         """Whether a step has its funds, in whatever order it and the earlier steps execute."""
+        # ``total - ended`` is this debit plus the earlier debits that are still outstanding.
         return all(
             self._free[holding] >= max(amount, total - self._ended[holding])
             for (holding, amount), total in zip(

@@ -1,10 +1,13 @@
 """Carries out the fault ``outsider``: an attacker that sends forged proposals and votes.
 
-It signs with a key of its own, or with *former keys*: those of validators of earlier epochs.
+The attacker signs with a key of its own, or with *former keys*: those of validators that belonged
+to an earlier validator set (an earlier *epoch*). Every so often it makes an *attempt*, in which it
+sends each validator a proposal and votes. A ``Window`` is one period during which the fault is
+active.
 
-An outsider has no host, so that it can join a running simulation without changing the numbers and
-random draws of the others. Its messages use no link, and are no part of the network's traffic: they
-appear in the queues of the validators as events of the world itself.
+The outsider is not a simulated host, because adding a host would change the numbering and the
+random draws of the others. Its messages bypass the network and go straight into the validators'
+queues.
 """
 
 from __future__ import annotations
@@ -28,28 +31,34 @@ NAME: Final = "(outsider)"
 """The outsider's own name, which no node of a scenario can have."""
 MIN_GAP_US: Final = 250_000
 BACK_OFF: Final = 10
-"""The gap between attempts grows to this fraction (one in so many) of the fault's age. A day then
-has about 120 attempts, and the idle time between them is skipped."""
+"""The gap between attempts is the fault's age divided by this number, but at least ``MIN_GAP_US``.
+A simulated day then has only about 120 attempts, and the idle time between them can be skipped."""
 FORMER_PACE: Final = (25_000, 100)
 """(``MIN_GAP_US``, ``BACK_OFF``) for an outsider with former keys. It tries more often, because its
 votes matter only while a proposal is open."""
 _FIRST_EVENT: Final = 1 << 35
-"""Above the numbers of the events that begin and end faults, which therefore come first."""
+"""The start of the outsiders' event numbers. Simultaneous events run in the order of their numbers,
+and this is high enough for the beginning or end of a fault to run before an attempt."""
 
 
 class Outsiders:
-    """Makes the attempts of all active outsiders. ``announce`` is called before each, so that a
-    period with an attempt is never taken for a sample of idle time."""
+    """Makes the attempts of all active outsiders.
+
+    ``announce(now_us)`` is called before each attempt. It tells the simulator that a fault acts
+    now, so that this period is not mistaken for idle time that can be skipped.
+    """
 
     def __init__(self, world: Cluster, announce: Callable[[int], None]) -> None:
         self._world: Final = world
         self._announce: Final = announce
         self._events = _FIRST_EVENT
         self._voted_at: Final[dict[NodeId, object]] = {}
-        """Each validator's status and the latest proposal, when former keys last wrote to it."""
+        """Validator -> (its status, the latest proposal) when it was last sent messages under
+        former keys. It gets no more of them until either value changes."""
 
     def schedule(self, at_us: int, window: Window) -> None:
-        """Plan an attempt. No CPU looks ahead beyond an event with the priority of a fault."""
+        """Schedule an attempt. Like any fault event, it stops the simulated CPUs from running ahead
+        of its time."""
         self._world.scheduler.push(at_us, FAULT, self._event_id(), self._attempt, window)
 
     def stop(self, window: Window) -> None:
@@ -77,13 +86,14 @@ class Outsiders:
         self.schedule(now_us + gap_us, window)
 
     def _signers(self, name: str, receiver: Validator) -> Iterator[tuple[NodeId, Signer]]:
-        """The names and keys with which an attempt writes to ``receiver``."""
+        """Yield the (claimed sender, key) pairs with which to forge messages for ``receiver``.
+        ``name`` says whom the outsider impersonates: a node, "primary" or ``FORMER_KEYS``."""
         world = self._world
         situation = receiver.status(), world.last_proposal
         if name != FORMER_KEYS:
             assert world.signer_of is not None
             yield receiver.leader if name == "primary" else name, world.signer_of(NAME)
-        elif self._voted_at.get(receiver.id) != situation:  # no more load than a member causes
+        elif self._voted_at.get(receiver.id) != situation:  # vote no more often than a member
             self._voted_at[receiver.id] = situation
             for member in _former_members(receiver):
                 ring = world.network.hosts[member.id].keys
@@ -91,8 +101,11 @@ class Outsiders:
                     yield member.id, key
 
     def _forge(self, now_us: int, sender: str, key: Signer, receiver: Validator) -> list[Message]:
-        """A proposal and votes for the receiver's next block. They name the receiver's epoch,
-        because a former key is valid in an earlier one, and would count towards f there."""
+        """Return a signed proposal and votes for the receiver's next block.
+
+        They name the receiver's current epoch. In an earlier epoch a former key is still valid, so
+        its use there would count as one of the f Byzantine validators.
+        """
         if sender == receiver.id:
             return []  # a validator knows what it has sent itself
         world, protocol = self._world, self._world.protocol
@@ -100,11 +113,12 @@ class Outsiders:
         origin = receiver.ledger.genesis.hash, receiver.committee.epoch, sender
         batch = Batch(now_us, (), proposer=sender)
         proposal = protocol.proposal(*origin, view, executed + 1, batch.digest, batch=batch)
-        # Its votes would do most harm by completing the quorum for a genuine proposal.
-        backed = world.last_proposal
-        if backed is None or backed.epoch != proposal.epoch or backed.sequence <= executed:
-            backed = proposal
-        votes = [vote(*origin, *backed.slot(), backed.digest) for vote in protocol.votes]
+        # Forged votes would do most harm by completing the quorum for a genuine proposal, so they
+        # support the latest one if it is still open.
+        voted_for = world.last_proposal
+        if voted_for is None or voted_for.epoch != proposal.epoch or voted_for.sequence <= executed:
+            voted_for = proposal
+        votes = [vote(*origin, *voted_for.slot(), voted_for.digest) for vote in protocol.votes]
         return [signed(message, key) for message in (proposal, *votes)]
 
     def _send(self, now_us: int, host: SimHost, message: Message) -> None:

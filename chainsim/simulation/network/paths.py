@@ -1,11 +1,13 @@
 """Decides whether and when a single transmission on an ordered connection arrives.
 
-The ordered network calls it for each attempt to send a message. The transport detects damage and
-discards copies, so a damaged transmission counts as lost and a copy has no effect. A *clog* (a
-fault that buffers a link's messages) withholds acknowledgements too, so it acts like a cut.
+The simulated network models TCP-like connections, and calls this module for each attempt to send a
+message. Such a transport detects damage and discards duplicates, so a damaged transmission counts
+as lost and a duplicate has no effect. A *clog* (a fault that buffers a link's messages) withholds
+acknowledgements too, so it acts like a cut link.
 
-A ``word`` is 64 random bits, derived from the message's ``identity``; ``rules`` are the effects of
-the active faults on a link.
+``rules`` are the effects of the active faults on a link, and a ``Flight`` is what they do to one
+transmission. A ``word`` is 64 random bits, derived from the message's ``identity``. Some of its
+bits choose the latency, and ``word >> LOSS_SHIFT & CHANCE_MASK`` is compared with a probability.
 """
 
 from __future__ import annotations
@@ -63,7 +65,8 @@ class Paths(Transmission):
     def transmit(
         self, now_us: int, route: Route, message: Message, identity: Identity, leaves_ns: int
     ) -> int | None:
-        """The arrival time of a message that has left the card at ``leaves_ns``; None if lost."""
+        """Return when a message arrives that the sender has put on the wire at ``leaves_ns``, or
+        None if it is lost."""
         (word,) = self._draws.words(*identity)
         is_lost = word >> LOSS_SHIFT & CHANCE_MASK < self._loss and not self._spare()
         size = message.wire_size
@@ -87,11 +90,12 @@ class Paths(Transmission):
         """The arrival time of ``size`` bytes of a message under ``rules``; None if they are lost.
         ``is_lost`` says that ``network.loss`` drops them."""
         sender = route.sender
-        if self.clogs:  # ``hold`` has acted already, before the message's first transmission
+        if self.clogs:  # rules that hold messages were applied before the first transmission
             rules = tuple(rule for rule in rules if not rule.holds_until_end)
         flight = flight_of(rules, identity, message, now_us, self._draws)
         if flight.cause or is_lost:
-            # ``struck`` reports that a fault has affected its first message.
+            # ``flight.cause`` names the fault's reason for the loss. ``strikes`` is true if this is
+            # the first message that the fault affects, which ``struck`` reports.
             if flight.strikes:
                 self.struck(now_us)
             if not flight.cause:

@@ -1,11 +1,12 @@
-"""Selects the runs that the outputs of a stress test quote, such as the one in which most fails.
+"""Selects the runs that the report of a stress test quotes, such as the one in which most fails.
 
-Most runs are only *screened* (estimated without consensus). The stage that confirms runs in full
-and the findings call the same functions here, so whatever is quoted has run in full.
+Most runs are only *screened*: estimated without simulating consensus. The interesting ones are then
+*confirmed* by a full run. Both the confirmation and the report's *findings* choose their runs with
+these functions, so every quoted run has been confirmed.
 
-A run takes one *target*, such as a city or a bank, down. A *remedy* is a combination of the other
-varied settings. A *hold-up* is the most value that waits at one moment because of the outage, and a
-*halt* is a stop of the whole network.
+Each run takes down one *target*, such as a city or a bank. A *setting* or *remedy* is one choice of
+the other varied values, such as a later close. A *hold-up* is the most value that waits at one
+moment because of the outage, and a *halt* is a stop of the whole network.
 """
 
 from __future__ import annotations
@@ -38,12 +39,12 @@ class Quoted(NamedTuple):
     overrun: RunRow | None
     """The run in which most value settles after the close."""
     institution: RunRow | None
-    """The largest hold-up of a single institution, unlike a city or a pair."""
+    """The largest hold-up among the outages of a single institution (not a city or a pair)."""
 
 
 def by_setting(ranking: Ranking) -> list[list[RunRow]]:
-    """The runs of each remedy, in the user's order. The findings describe the first. Settings are
-    compared by their money, so a test without money has one group."""
+    """Group the runs by setting, in the user's order. A test without money has a single group,
+    because settings can be compared only by their effect on money."""
     has_money = any(row.money.totals for row in ranking.rows)
     groups: dict[Point, list[RunRow]] = {}
     for row in ranking.rows:
@@ -60,7 +61,7 @@ def by_target(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
 
 
 def by_sample(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
-    """The runs of each day and seed. Seeds that replay the same business are one sample."""
+    """Group the runs by day and seed, or by day alone if all seeds replay the same transactions."""
     groups: dict[tuple[Point, int], list[RunRow]] = {}
     for row in rows:
         seed = 0 if ranking.background.has_equal_seeds else row.seed
@@ -70,8 +71,8 @@ def by_sample(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
 
 def quoted(ranking: Ranking, rows: Sequence[RunRow], asset: str) -> Quoted:
     """The runs among ``rows`` that the findings quote."""
-    # The first of equal runs is chosen. If a city or a pair costs no more than one bank in it,
-    # that bank is the better explanation.
+    # Single institutions are sorted first, so that they win ties: if losing a city costs no more
+    # than losing one bank in it, that bank is the better explanation.
     rows = sorted(rows, key=lambda row: not ranking.outage(row).is_institution)
     institutions = [row for row in rows if ranking.outage(row).is_institution]
     by_hold_up = Ranking(HELD_UP, (), outages=ranking.outages)
@@ -80,7 +81,7 @@ def quoted(ranking: Ranking, rows: Sequence[RunRow], asset: str) -> Quoted:
         return row.money.lasting_hold_up(asset), *by_hold_up.badness(row, asset)
 
     def failure(row: RunRow) -> tuple[int, ...]:
-        # If the largest hold-up fails as much as any outage, both findings quote that one.
+        # Ties go to the larger hold-up, so that both findings quote the same run if possible.
         return row.money.amount(asset, "value_failed") or 0, *hold_up(row)
 
     def overrun(row: RunRow) -> tuple[int, ...]:
@@ -100,7 +101,8 @@ def quoted(ranking: Ranking, rows: Sequence[RunRow], asset: str) -> Quoted:
 
 def _latest_finish(rows: Sequence[RunRow], asset: str) -> RunRow | None:
     def finish(row: RunRow) -> tuple[int, ...]:
-        # Outages that end together differ by milliseconds, so the value decides within a minute.
+        # Lateness is rounded to minutes, so that value, not a few milliseconds, decides close
+        # cases.
         overrun = row.money.overrun(asset)
         return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
 
@@ -120,7 +122,7 @@ def whole_minutes(us: int) -> int:
 
 
 def _largest(rows: Sequence[RunRow], harm: Callable[[RunRow], tuple[int, ...]]) -> RunRow | None:
-    """The first run with the most harm; None if the harm's first part is zero in all of them."""
+    """Return the first run with the largest ``harm`` key, ignoring runs whose key begins with 0."""
     return max((row for row in rows if harm(row)[0]), key=harm, default=None)
 
 
@@ -129,7 +131,8 @@ def quoted_rows(ranking: Ranking) -> Iterator[RunRow]:
     first, *others = by_setting(ranking)
     for asset in ranking.assets[:MAX_ASSETS]:
         quoted_runs = quoted(ranking, first, asset)
-        # Even a test that finds no harm shows one full run, so that the checks have judged one.
+        # If no outage does harm, quote the first run, so that at least one is confirmed and
+        # checked.
         yield from filter(None, quoted_runs) if any(quoted_runs) else first[:1]
         for rows in others:
             other = quoted(ranking, rows, asset)
@@ -149,14 +152,16 @@ def leading_rows(ranking: Ranking) -> Iterator[RunRow]:
 
 
 def longest_halts(ranking: Ranking) -> Iterator[RunRow]:
-    """Yield two runs of each setting: the longest halt of the network, and the halt that delays
-    the day's end most. They decide the recovery objectives, however little money they cost."""
+    """Yield two runs of each setting: the longest halt of the network, and the halt that delays the
+    day's end most. Limits on recovery time are judged by these, even if they cost no money."""
 
     def length(row: RunRow) -> tuple[int, ...]:
-        # A full run's halt differs a little from its estimate. If a confirmed halt did not win
-        # within a margin, the same halt would be confirmed again at each of its starts.
+        # Confirmed runs get a bonus, because a real halt differs a little from its estimate.
+        # Otherwise a slightly shorter result would lose to the next estimate of the same halt, and
+        # every start time would be confirmed in turn.
         margin_us = 0 if row.is_screened else MINUTE_US
-        # A long halt gets at most 4 %, since a whole minute could hide a doubled time-out.
+        # For long halts the bonus is at most 4 %, so that it can't hide a halt that is really
+        # longer.
         if row.halt_us > MINUTE_US:
             margin_us = min(margin_us, row.halt_us // 25)
         return row.halt_us + margin_us, *ranking.badness(row, ranking.assets[0])

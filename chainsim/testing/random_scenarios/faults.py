@@ -1,4 +1,4 @@
-"""Generates the random faults of a scenario, within the limits that ``generator`` states.
+"""Generates the random faults of a test scenario, for the sibling module ``generator``.
 
 ``Stream`` is a seeded source of random numbers. Probabilities, factors and clock rates are in parts
 per million (``PPM``), so ``stream.chance(300_000)`` is true in 30 % of the cases. A kind of fault
@@ -60,7 +60,8 @@ class FaultDraws:
         self._bursts = bursts
 
     def schedule(self, long_us: int) -> tuple[Fault, ...]:
-        """Generate all faults; in about one schedule in ten, a fault lasts beyond ``long_us``."""
+        """Generate all faults. Temporary ones last up to half of ``long_us``, but one call in ten
+        adds one that is longer than ``long_us``."""
         stream, n = self._stream, len(self._ids)
         model = self._protocol.fault_bound
         # ``spare`` is the number of validators that a quorum can do without.

@@ -1,7 +1,12 @@
-"""A replica that translates between its validator and one node instance in the child.
+"""Adapts a user's own consensus protocol to the replica interface that a validator expects.
 
-The decision at index n becomes block n; a no-op becomes an empty block. ``rules.py`` judges what
-the instance reports.
+The protocol runs in a child process, or as a Python ``Node`` class, with one *instance* for each
+boot of a validator. This adapter sends the validator's events to the instance as ``wire`` messages,
+and translates the answers into the validator's effects (``do``).
+
+The protocol orders *tokens*: short strings that stand for batches of requests. Its decision at
+index n becomes block n, and a no-op becomes an empty block. ``NodeRules`` checks what the instance
+reports.
 """
 
 from __future__ import annotations
@@ -34,7 +39,7 @@ SYNCED: Final = "synced"
 RECENT_PACKETS: Final = 16
 """The number of received packets that are kept for the dashboard."""
 IDLE_TIMEOUTS: Final = 4
-"""The length in time-outs of the period that shows what an idle protocol repeats."""
+"""An idle protocol is observed for this many time-outs, to learn which of its timers repeat."""
 SIGNATURE: Final = do.Compute(signatures=1)
 VERIFICATION: Final = do.Compute(verifications=1)
 
@@ -62,14 +67,16 @@ class ExternalReplica:
         """Whether packets cost signatures; a crash-tolerant protocol relies on its connections."""
         self._executing: Final[deque[Batch]] = deque()
         self._postponed: Effects = []
-        """The effects after the last decision of an answer. The validator carries out those of
-        ``Executed`` at the decision's place, and a new submission's must not overtake them."""
+        """Effects that wait until the pending decisions are executed. They followed the last
+        decision in an answer, and must still come before the effects of any new submission."""
         self._unsynced: Effects = []
-        """The writes since the last sync. Other fsyncs of the validator must not cover them."""
+        """The protocol's writes since its last sync. They are kept back until it asks for the next
+        one, so that the validator's other fsyncs don't make them durable by accident."""
         self._syncs: Final[deque[tuple[int, int]]] = deque()
         """The serial number and the protocol's id of each running sync."""
         self._last_sync = 0
         self._loopback: Final[deque[Raw]] = deque()
+        """The messages that the instance has sent to itself and not yet received."""
         self._received: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
         self._submitter: Final = Submitter(environment, self._submit)
         self._started_us: Final[dict[str, int]] = {}
@@ -127,12 +134,14 @@ class ExternalReplica:
         return effects[:end]
 
     def idle(self, now_us: int) -> Idle | None:
-        """Describe the repetitions of a ``Node`` that declares ``skip_idle`` and has no work."""
+        """Describe the periodic activity of an idle protocol, so that the simulator can skip time.
+        Returns None if there is work, or if the protocol doesn't declare ``skip_idle``."""
         has_work = len(self._env.pool) or self._unsynced or self._syncs or self._loopback
         if has_work or not self._session.allows_skipping:
             return None
         period_us = IDLE_TIMEOUTS * self._env.parameters.view_change_timeout_us
-        # A timer repeats if it is set in each period. Any other one ends the skip when it is due.
+        # A timer that was set within the last period counts as periodic. Skipping stops at any
+        # other.
         timers: dict[do.TimerKey, int] = {
             (name, TIMER): period_us
             for name, started_us in sorted(self._started_us.items())
@@ -160,13 +169,13 @@ class ExternalReplica:
     def _boot(self, event: events.Boot) -> Effects:
         env, greeting = self._env, self._session.child.greeting
         self._signs = greeting.fault_model == "byzantine"
-        if greeting.progress_us:  # its bound has no allowance for a late retry
+        if greeting.progress_us:  # a promised time to decide leaves no room for backing off
             self._submitter.max_retry_gap = 1
         self._instance, seed = self._session.new_instance(env.id)
         is_hostile = self._rules.is_byzantine = env.id in self._session.hostile
         if is_hostile:
             self._submitter.offset_us = self._instance
-        if "mempool" in greeting.features:  # twins must have different tokens
+        if "mempool" in greeting.features:  # only honest nodes share their batches
             self._submitter.undecided = {} if is_hostile else self._session.undecided
         self.executed = event.blocks[-1].sequence if event.blocks else 0
         boot = wire.Boot(
@@ -219,6 +228,7 @@ class ExternalReplica:
         return self._ask(wire.Submit(self._instance, now_us, self._session.token_of(batch)))
 
     def _ask(self, event: wire.Event) -> Effects:
+        """Pass an event to the instance, and return its answer as the validator's effects."""
         effects: Effects = []
         rules = self._rules
         sends = sent_bytes = 0
@@ -239,6 +249,7 @@ class ExternalReplica:
         return effects
 
     def _in_flight(self) -> Iterator[tuple[str, int]]:
+        """Yield (sender, size in bytes) of each of the protocol's undelivered messages."""
         for data in self._loopback:
             yield self._env.id, len(data)
         for message in self._session.take_census():
@@ -283,6 +294,7 @@ class ExternalReplica:
         packet.sign_in_place(env.signer.sign)
         if not self._signs:
             return [do.Send(to, packet)]
+        # Notes for Byzantine behaviours that alter packets; they are not sent or signed.
         packet.__dict__["signer_keys"] = session.child.greeting.signers
         session.keep_types(packet, self.committee.ids)
         if send.mutable:

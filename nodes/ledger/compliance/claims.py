@@ -8,7 +8,10 @@ without an expiry date. A barred party isn't verified, whatever claims there are
 
 A series (a security) may require claims of its holders (``Rules.topics``), and an ``approval`` of
 each transfer. An approval names series and amount, and may name the buyer. A party may hold
-several; each is good for one transfer, which consumes it.
+several approvals; each is good for one transfer, which consumes it.
+
+The upper-case class attributes, such as ``LINE`` and ``TRAITS``, tell reports how to describe and
+classify a transaction; see ``Body``.
 """
 
 from __future__ import annotations

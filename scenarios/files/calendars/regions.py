@@ -1,16 +1,15 @@
 """Recognises the columns and iCalendar properties that limit a holiday to some regions or markets.
 
-A cell lists the regions in which its holiday applies. An empty cell, or a word such as "national",
-means all of them.
+In a user's file of holidays, a cell may list the regions in which its holiday applies. An empty
+cell, or a word such as "national" or "all", means every region, and "all except Hesse" is
+understood too. In iCalendar, a region may be named by ``LOCATION``, a property such as
+``X-REGION``, or the codes in ``CATEGORIES`` or ``SUMMARY``, as in "Epiphany (BW, BY)".
 
-In iCalendar, a region may be named by ``LOCATION``, a property such as ``X-REGION``, or the codes
-in ``CATEGORIES`` or ``SUMMARY``, as in "Epiphany (BW, BY)".
+A file with regions is refused until the scenario chooses among them with one of two options:
 
-The words "all" and "NAT" also mean all regions, and "all except Hesse" is understood. In ``where``,
-``"Germany|Hesse"`` selects both names, and ``"national"`` only the holidays of all regions.
-
-A file with regions is refused until ``where`` chooses one, which also keeps the national holidays.
-``ignore = ["State"]`` keeps the holidays of all regions.
+- ``where = { State = "Hesse" }`` keeps that region's holidays and the national ones.
+  ``"Germany|Hesse"`` selects both names, and ``"national"`` only the holidays of all regions.
+- ``ignore = ["State"]`` keeps every holiday.
 """
 
 from __future__ import annotations
@@ -104,8 +103,8 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
 
 
 def question_general(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
-    """Report a region label that ``where`` excludes although only its rows have New Year's Day or
-    Christmas: such a label probably means the whole country."""
+    """Warn if ``where`` drops both New Year's Day and Christmas. Their label, such as "Germany",
+    then probably means the whole country and should be selected too."""
     wanted = options.where[header]
     feasts = [(cell, day) for cell, day in rows if (day.month, day.day) in ((1, 1), (12, 25))]
     if (

@@ -1,7 +1,11 @@
 """Parses the clock times of a log of payments, and converts them to the market's time zone.
 
-The option ``timezone`` names the market's zone. A time's own zone may stand in its cell, in a
-column of zones or in the header. ``log.py`` uses one ``ClockTimes`` for each file.
+The log is a user's table, such as a CSV file, whose times may be written in many ways. The option
+``timezone`` names the market's zone. A time's own zone may stand in its cell, in a column of zones
+or in the header; a *bare* time has none. ``log.py`` uses one ``ClockTimes`` for each file.
+
+A zone is *out of season* if its abbreviation doesn't fit the date, as with CET in July. Where an
+option of the file would repair an error, ``advised`` adds that option to the message.
 """
 
 from __future__ import annotations
@@ -38,7 +42,9 @@ from scenarios.market.genesis import USUAL_START
 from scenarios.support.short_lists import listed
 
 Moment = tuple[date | None, time]
+"""A date, if known, and a time in the market's zone."""
 _Written = tuple[date | None, time, tzinfo | None]
+"""The date, time and zone as a cell states them."""
 
 _CLOCK: Final = re.compile(
     r"(?:(?P<date>.*?)[T ,_-] ?)??(?P<h>\d\d?):(?P<m>\d\d)(?::(?P<s>\d\d)(?:[.,](?P<f>\d{1,9}))?)?"
@@ -55,7 +61,7 @@ _WORDED_DAY: Final = re.compile(r"[^\d:]*\d{1,4}(?:[^\d:]+\d{1,4}){1,2}[^\d:]*")
 """Matches the numbers of a date among any words, as in "10 de mar. de 2027"."""
 _DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")
 DATES_ALONE: Final = "dates"
-"""The unit that marks the column "time" as a column of dates, in a log that has no times."""
+"""The unit with which the table marks its column "time" if that column really holds dates."""
 _DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
 """Matches a cell such as "09.03.15", which may be a date or a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
@@ -90,15 +96,18 @@ class ClockTimes:
         """The lines of the deadlines that state no zone, by the zone in which they were read."""
         self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
-        is_dated = options.dates and not (table.column("date") or table.column("settlement_date"))
-        is_of_dates = table.units.get("time") == DATES_ALONE
-        self._days: Final = self._numbered_days("time" if is_of_dates else "date")
+        """Whether any cell so far had the form of a clock time."""
+        may_hold_dates = options.dates and not (
+            table.column("date") or table.column("settlement_date")
+        )
+        holds_dates = table.units.get("time") == DATES_ALONE
+        self._days: Final = self._numbered_days("time" if holds_dates else "date")
         self.has_dates_only: Final = not self._format and all(
             isinstance(cell.value, date)
-            or (is_of_dates and cell.text.isdecimal() and len(cell.text) <= len("YYYYMMDD"))
-            or (is_of_dates and _WORDED_DAY.fullmatch(cell.text))
+            or (holds_dates and cell.text.isdecimal() and len(cell.text) <= len("YYYYMMDD"))
+            or (holds_dates and _WORDED_DAY.fullmatch(cell.text))
             or _DAY.fullmatch(str(cell.value))
-            or (is_dated and _DOTTED.fullmatch(str(cell.value)))
+            or (may_hold_dates and _DOTTED.fullmatch(str(cell.value)))
             for cell in table.column("time")
         )
         """Whether the column of times has dates without times."""
@@ -109,8 +118,7 @@ class ClockTimes:
         self._converted: Final[dict[str, None]] = {}
         """The other zones from which times were converted to the market's."""
         self._shifted: Final[dict[str, OutOfSeason]] = {}
-        """The times that have an abbreviation of the market's zone in the wrong season, such as CET
-        in July, by abbreviation."""
+        """Abbreviation -> the times that use it out of season, and are therefore shifted."""
 
     @property
     def remark(self) -> str:
@@ -123,10 +131,10 @@ class ClockTimes:
         return f"times are taken as written, in {zone}; timezone sets the market's" if zone else ""
 
     def warn_of_shifts(self) -> None:
-        """Warn of the times that were shifted because their zone is out of season, like CET in
-        July.
+        """Warn of the times that were shifted because their zone is out of season.
 
-        Many systems write one abbreviation all year, and mean local time.
+        The shift may be unwanted: many systems write one abbreviation all year, and mean local
+        time.
         """
         summary = self._options.summary
         for name, use in self._shifted.items():
@@ -139,7 +147,7 @@ class ClockTimes:
                 summary.warn(shift.text)
 
     def report_assumed_zones(self, *, has_dates: bool) -> None:
-        """Say in which zone the cells without one were read, if the file suggests another."""
+        """Tell the user which zone was assumed for bare cells, if the file hints at another one."""
         if self._market is None:
             return  # all times are taken as written
         if self._has_bare_times:
@@ -234,8 +242,11 @@ class ClockTimes:
         return own_day and local_day, clock
 
     def _cell_error(self, error: NotATime) -> FileError:
-        """The error for one cell that is no time. If unreadable rows are to be skipped, it gets no
-        advice on writing a colon, because an error that states its own remedy is never skipped."""
+        """Return the error for a cell that is not a time, with advice on writing it with a colon.
+
+        The advice is left out if the user has asked to skip unreadable rows, because a row whose
+        error offers a remedy would not be skipped.
+        """
         return error if self._options.unreadable else with_colon(error)
 
     def _as_written(
@@ -273,6 +284,8 @@ class ClockTimes:
         return local.date(), local.time()
 
     def _parsed(self, cell: CellEntry, day: date | None) -> _Written:
+        """Parse a cell without a ``time_format``. If that fails, try again after rewriting words of
+        other languages, such as those for "p.m.", with ``plain_moment``."""
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
             raise NotATime(text, cell)
@@ -351,7 +364,8 @@ class ClockTimes:
         return zone
 
     def _is_readable_with(self, setting: dict[str, Any]) -> bool:
-        """Whether every row's time can be read with a further option, and in the right season."""
+        """Whether adding the options ``setting`` would make every row's time readable, with no zone
+        out of season. This tests a remedy before it is suggested to the user."""
         options = replace(self._options.assuming(setting), summary=FileSummary(file=""))
         trial = ClockTimes(self._table, options)
         header = self._table.headers.get("zone", "")
@@ -371,7 +385,7 @@ class ClockTimes:
             try:
                 trial._as_written(cell, day, zone_cell)
             except OptionNeeded:
-                continue  # such as the order of a date, which is asked about next
+                continue  # another option, such as the order of day and month, is requested later
             except FileError:
                 return False
             if trial._shifted:

@@ -1,7 +1,7 @@
-"""Recognises scales (thousands, millions, …) that a currency's country abbreviates unlike English.
+"""Recognises abbreviations of scales (thousand, million, …) whose local meaning is not the English.
 
 "Rp 5 M" is five billion rupiah, and not five million. The readers of amounts use this module to
-warn of such texts.
+warn of such texts. The local words come from the CLDR, Unicode's database of locales.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ def local_meaning(text: str, code: str) -> LocalMeaning | None:
 def names_scale(title: str, codes: Codes) -> bool:
     """Whether a title seems to name a scale in a local language, or that of a large market."""
     local = compact_scales(countries_of(codes) | _LARGE_MARKETS)
-    # Titles inflect the CLDR's words: "mil" becomes "milhares". Short ones have other meanings.
+    # Match by stem, because titles inflect the words: "mil" becomes "milhares". Short words are too
+    # ambiguous to serve as stems.
     stems = ("mil", "migl", *({word[:4] for word in local if len(word) > 4} - {"bill", "bili"}))
     return any(
         word.startswith(stems) or (len(word) > 2 and word in local) for word in words(title).split()

@@ -28,7 +28,8 @@ _NAMES: Final = {
 }
 _OUNCES: Final = {word: size for size, names in _NAMES.items() for word in names.split()}
 WEIGHT: Final = frozenset((*_OUNCES, "fine", "troy", "t"))
-"""The words of units of weight. "t" only qualifies ounces: alone, it may be a tonne or a tola."""
+"""The words that may occur in a unit of weight. "t" is accepted only as in "oz t" (troy): alone, it
+could mean a tonne or a tola (3/8 of a troy ounce)."""
 CHOICES: Final = '"oz" (troy), "g", "kg", "tola", or a multiple like "10 g"'
 
 _TOKEN: Final = re.compile(rf"\d+(?:[.,]\d+)*s?|[^\W\d_]+|[/{CURRENCY_SIGNS}]")
@@ -45,7 +46,9 @@ class WeightUnit(msgspec.Struct, frozen=True):
     factor: Fraction
     """The product of the text's numbers, such as the 10 of "10 g"."""
     scale: int | None
+    """The value of a word such as "thousand"; None if there is none."""
     currency: tuple[str, ...]
+    """The currency codes that the text may mean; empty if it names no currency."""
     is_clear: bool
     """Whether the text has no unknown word and no second unit."""
 
@@ -70,17 +73,17 @@ def weight_unit(text: str) -> WeightUnit:
     scale: int | None = None
     currency: tuple[str, ...] = ()
     is_clear = True
-    is_basis = False
+    is_after_per = False
     for word in _tokens(text):
         if word in ("per", "/"):
-            is_basis = True
+            is_after_per = True
         elif word in _OUNCES:
             sizes.append(_OUNCES[word])
-        elif SCALES.get(word) and is_basis and not sizes:  # "per thousand oz"
+        elif SCALES.get(word) and is_after_per and not sizes:  # "per thousand oz"
             factor *= SCALES[word]
         elif word in SCALES:
             scale = (scale or 1) * SCALES[word]
-        elif _FACTOR.fullmatch(word) and not sizes:  # a later number may be the fineness
+        elif _FACTOR.fullmatch(word) and not sizes:  # a number after the unit may be a purity
             factor *= Fraction(word)
         elif word in CURRENCY_WORDS or word == "us":
             currency = currency or CURRENCY_WORDS.get(word, ("USD",))
@@ -92,13 +95,15 @@ def weight_unit(text: str) -> WeightUnit:
 
 @lru_cache(maxsize=32)
 def header_unit(header: str) -> WeightUnit:
-    """Parse the unit in a header, whose other words outside brackets name the column."""
+    """Parse the unit in a column's header, such as "Price (EUR per g)". Words outside brackets are
+    ignored unless they are a weight or money."""
     inside = _tokens(" ".join(_BRACKETS.findall(header)))
     unit_words = []
     previous = ""
     for word in _tokens(header):
         if word[0].isdigit() and word not in SCALES:
-            # Only "per 10 g" is certain; "Gold 999 g" may give the fineness.
+            # A number is a quantity only after "per"; in "Gold 999 g" it may be the purity. The
+            # unknown word "unclear" makes the result's ``is_clear`` false.
             unit_words.append(word if previous in ("per", "/") else "unclear")
         elif word in WEIGHT or word in MONEY or word in (*inside, "per", "/"):
             unit_words.append(word)

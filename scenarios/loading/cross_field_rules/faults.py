@@ -1,8 +1,12 @@
 """Validates a scenario's ``[[faults]]`` against its participants and its protocol.
 
 It also applies the *fault budget*: at most f validators may be Byzantine. A fault names its nodes
-by *selectors*, such as an id or ``primary``. ``whole(value)`` says that a value was converted
-without errors; other values are skipped, since their errors are reported already.
+by *selectors*, such as an id or ``primary``. Each function yields one ``ScenarioError`` per
+problem.
+
+These rules also run on a scenario that was only partly parsed, so that the user sees all errors at
+once. ``whole(value)`` is true if a value was parsed without errors. The rules skip other values,
+whose errors have been reported already.
 """
 
 from __future__ import annotations
@@ -42,6 +46,7 @@ def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[
     yield from _divergences(scenario)
     yield from _outsiders(scenario)
     yield from _known_clients(scenario)
+    # Planned actions (*verbs*) that change the validator set can be followed only with a genesis.
     if has_genesis or not has_seat_verbs(scenario):
         yield from budget_problems(scenario)
         yield from _membership(scenario)
@@ -49,7 +54,7 @@ def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[
 
 
 def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report faults that name messages or milestones unknown to the protocol."""
+    """Report faults that name message types or trigger events that the protocol doesn't have."""
     protocol = declared(scenario)
     events = (*EVENTS, *protocol.milestones)
     for path, fault in entries("faults", scenario.faults, Fault):
@@ -119,7 +124,7 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "diverge needs other validators to differ from; add some")
         elif not has_assets(scenario):
             yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
-        # Names of no node at all are reported with those of all other faults.
+        # ``others`` are the nodes without a ledger. Unknown names are reported by another rule.
         others = {*client_parties(scenario), *(node.id for node in light_observers(scenario))}
         others |= set(newcomers(scenario).parties)
         others -= {node.id for node in all_ledger_nodes(scenario)}
@@ -142,7 +147,7 @@ def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report ``clients`` of Byzantine faults that are no parties."""
+    """Report names in a Byzantine fault's ``clients`` that are not parties of the scenario."""
     parties = [party.id for party in merged(scenario).parties]
     parties += newcomers(scenario).parties
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
@@ -163,7 +168,8 @@ def _non_member(
 
 
 def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report additions of non-observers, and removals or key rotations of non-members."""
+    """Replay the planned changes of the validator set, and report faults that add a node other than
+    a full observer, or that remove a non-member or rotate its key."""
     register, changes = register_for_faults(scenario)
     removed_by: dict[str, str] = {}
     for change in changes:

@@ -1,12 +1,12 @@
 """Generates governance transactions for the ``market`` workload, a fuzzer for the ledger.
 
-It plans holidays and upgrades of the ledger's rules, and also validator updates and evidence that
-the ledger must refuse. Valid updates come from membership faults, which hold the validators' new
-keys and count against the tolerated faults. The ``evidence`` workload sends real proofs.
+It plans holidays and upgrades of the ledger's rules. It also plans changes of the validator set and
+evidence of misbehaviour, but only invalid ones that the ledger must refuse. Valid ones need the
+validators' keys, so they come from membership faults and the ``evidence`` workload.
 
 ``cycle`` is a cursor in the plan's rounds: ``add`` and ``put`` plan a transaction, with any
-co-signers last, and ``wrong`` sometimes plans invalid ones. ``sbp`` is the central bank, and
-``mof`` the ministry of finance.
+co-signers last, and ``wrong`` and ``wrong_first`` sometimes plan invalid ones. ``sbp`` is the
+central bank, and ``mof`` the ministry of finance.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def holidays(cycle: Cycle) -> None:
     If other workloads or the clock depend on the genesis calendar, the holiday lies after the run.
     """
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
-    cycle.keep_day(2)
+    cycle.keep_day(2)  # the next two rounds must fall on one business day
     # The workloads that depend on dates. If there is only one, it is this market.
     dated = [
         load for load in plan.context.workloads if not isinstance(load, Transfers | EvidenceDesk)
@@ -55,15 +55,18 @@ def holidays(cycle: Cycle) -> None:
 
 
 def upgrades(cycle: Cycle) -> None:
-    """Plan an upgrade of the ledger's rules, perhaps after an attempt without a quorum, and after
-    the ministry has tried to open an account, which old rules refuse."""
+    """Plan an upgrade of the ledger's rules, sometimes after attempts that must be refused.
+
+    First the ministry tries to open an account, which succeeds only under newer rules.
+    """
     plan = cycle.plan
     if mof := plan.participants.mof:
         cycle.put(mof, tx.AccountOpen(id=plan.account_name(mof, "ministry"), owner=mof))
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
         *others, proposer = members
-        # Version 5 stays the usual limit, so that released scenarios keep their random plans.
+        # Upgrades go no higher than version 5 or the chain's own version. A limit that grew with
+        # each release would change the random plans of existing scenarios.
         highest = max(RULES_V5, plan.genesis.rules_version)
         body = tx.RulesUpgrade(version=plan.stream.between(RULES_V2, highest))
         cycle.wrong_first(proposer, [body], *others[:1])

@@ -64,7 +64,8 @@ class Plan:
         stop_us: int,
         near_misses: int,
     ) -> None:
-        """``near_misses`` is the probability, in ppm, that a transaction gets a faulty variant."""
+        """``near_misses`` is the probability, in ppm, that a transaction gets a slightly wrong
+        variant."""
         self.context: Final = context
         self.genesis: Final = context.genesis
         self.participants: Final = participants
@@ -117,11 +118,12 @@ class Plan:
     def account_name(self, party: str, prefix: str) -> str:
         """A new id for an account that ``party`` owns or keeps."""
         name = self.name(prefix)
-        # Under older rules, any id is allowed. Those scenarios keep their ids, and so their traces.
+        # Ledger rules without ``protected_names`` allow any id. The plain id is kept for them, so
+        # that existing scenarios keep their traces.
         if not self.genesis.rules.protected_names:
             return name
-        # Newer rules tie an account's id to its party. If no valid id exists, the plain one is
-        # used and refused, which is harmless in a market full of invalid transactions.
+        # With ``protected_names``, an account's id must be derived from its party's. If no valid id
+        # exists, the ledger refuses the plain one, which is harmless in a fuzzing workload.
         return next(opening_ids(party, party, name), name)
 
     def key_of(self, party: str) -> bytes:
@@ -135,8 +137,9 @@ class Plan:
         return is_free
 
     def allows(self, rule: Rule) -> bool:
-        """Whether to plan a step that needs ``rule``: always if the ledger has that rule, and
-        otherwise 1 time in 8, to test the refusal."""
+        """Whether to plan a transaction that needs the ledger feature ``rule``. The answer is
+        always yes if the ledger's version has the feature, and otherwise 1 time in 8, to test the
+        refusal."""
         return self.genesis.rules_version >= rule.since or self.one_in(8)
 
     def one_in(self, count: int) -> bool:

@@ -1,8 +1,8 @@
 """Draws a loss of the quorum that lasts hundreds of time-outs, for a random search.
 
-Other faults end after a few time-outs. In a long outage all back-offs reach their limits. The
-simulator then also skips idle time while requests wait, which moves the timers and time stamps of
-every node.
+Other random faults end after a few time-outs. A long outage tests two things that they miss: every
+exponential back-off reaches its maximum, and the simulator skips idle time while requests are
+waiting. Skipping shifts the timers and time stamps of every node, which could hide or cause bugs.
 """
 
 from __future__ import annotations
@@ -37,21 +37,24 @@ def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
         return scenario
     n, length_us = len(cast.ids), TIMEOUTS * cast.timeout_us
     count = n - quorum_size(n, cast.protocol.fault_bound) + 1
-    away: dict[str, Any] = {"nodes": draw.ordered(stream.sample(cast.ids, count))}
-    outage = FAULTS[stream.pick(kinds)](at=draw.moment_us(), for_=length_us, **away)
-    # Doubled time-outs may delay the recovery by twice the outage, and it must still be judged.
+    target: dict[str, Any] = {"nodes": draw.ordered(stream.sample(cast.ids, count))}
+    outage = FAULTS[stream.pick(kinds)](at=draw.moment_us(), for_=length_us, **target)
+    # Time-outs double, so recovery may take twice as long as the outage. The run must last long
+    # enough for the liveness check to see it.
     duration_us = scenario.duration + 4 * length_us
     longer = replace(scenario, duration=duration_us, faults=(*scenario.faults, outage))
-    # The module ``bursts`` places the faults of long runs, so this run must not become one.
+    # Runs that count as long get their faults from the module ``bursts`` instead, so the outage is
+    # dropped if it would make this run a long one.
     return scenario if is_long(longer) else longer
 
 
 def _may_be_skipped(scenario: Scenario) -> bool:
-    """Whether the run becomes idle in an outage. Otherwise, all of it would be simulated."""
+    """Whether all nodes become idle in an outage, so that the simulator can skip most of it."""
     is_shipped = scenario.consensus.protocol in PROTOCOLS or declared(scenario).speaks_pbft_or_qbft
     if not is_shipped:  # a user's protocol need not say when it is idle
         return False
     if conduct(scenario).empty_block_us is not None:
         return False
-    # A trigger may wait for ever, and a Byzantine validator acts at random.
+    # Time can't be skipped while a fault waits for a triggering event (``when``), or while a
+    # Byzantine validator acts at random.
     return not any(fault.when or fault.kind == BYZANTINE for fault in scenario.faults)

@@ -54,8 +54,9 @@ _FEATURES: Final = [
     if name not in _LATER_FEATURES
     for _ in range(min(feature.rounds, 12) ** 2 // 12)
 ]
-"""The other kinds of life cycle, repeated to weight a random choice. Long ones leave deals open, so
-the weight grows with the square of the length: from 1 at four rounds to 12 at twelve or more."""
+"""The other kinds of life cycle, each repeated to weight a random choice. Long life cycles overlap
+more with others, so they are favoured: the weight is 1 at four rounds, and grows with the square of
+the length up to 12."""
 _DEALS: Final = (
     *("exchanges", "queues", "servicing", "tenders", "tokens", "trades", "transfers"),
     *("auctions", "fails") * 2,
@@ -89,7 +90,8 @@ def small_market(scenario: Scenario) -> Scenario:
 
 
 def few_deals(scenario: Scenario) -> Scenario:
-    """Reduce a scenario to a few deals without near misses, which have time to settle late."""
+    """Reduce a scenario to a few valid deals, in a market that runs long enough for even a delayed
+    deal to settle."""
     stream = Stream(scenario.seed, "explore/few-deals")
     market = next(workload for workload in scenario.workload if isinstance(workload, Market))
     market = replace(
@@ -114,7 +116,7 @@ def with_rules(draft: Draft, plan: Plan) -> Draft:
     Other transactions are returned as they are."""
     if not isinstance(body := draft.body, SeriesDefine):
         return draft
-    # The planned deals stay below this limit; ``obstruction`` adds those that reach it.
+    # The planned deals stay below this limit. The module ``obstruction`` adds deals that reach it.
     limit = body.denomination * (10_000 if body.metal else 10**9 // body.denomination)
     rules = plan.pick(Rules(max_balance=limit), Rules(supply_limit=limit), Rules())
     if body.underlying:
@@ -166,7 +168,7 @@ def _has_valid_genesis(scenario: Scenario) -> bool:
 
 def _with_other_custody(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
     """Give some clients a separate account for cash, and move some accounts to other custodians,
-    one of which has no licence yet. A ledger that checks the wrong account or firm then errs."""
+    one of which has no licence yet. This exposes a ledger that checks the wrong account or firm."""
     # A "vasp" (virtual asset service provider) is an exchange. This one has only a no-objection
     # certificate (NOC), and one in three is registered for anti-money-laundering reports (goAML).
     applicant = PartySpec(
@@ -254,7 +256,7 @@ def _accounts_of_few_traders(spec: GenesisSpec, stream: Stream) -> list[AccountS
     dropped = set[str | None]()
     for role in TRADING_ROLES:
         ids = [party.id for party in owners if _role(party) == role]
-        # A deal needs two traders, so a role that is the only one keeps two.
+        # A deal needs two traders, so two are kept if all traders have the same role.
         keep_count = stream.pick((1, 1, 2)) if len(trading_roles) > 1 else 2
         dropped.update(stream.sample(ids, max(0, len(ids) - keep_count)))
     return [account for account in spec.accounts if account.owner not in dropped]

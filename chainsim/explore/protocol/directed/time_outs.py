@@ -15,13 +15,14 @@ from chainsim.explore.protocol.directed.node_faults import MAX_TIMERS, NodeFault
 from chainsim.users_protocols.protocol_run.process import Process
 
 MAX_TICKS: Final = 40
-"""Maximum number of expiries until a time-out, for a protocol that counts one timer's ticks."""
+"""Some protocols have a single periodic timer, and time out after counting enough of its ticks.
+This is the maximum number of ticks to wait for that."""
 
 WakeUp = Literal["time-out", "resend", "resend-all"]
-"""A way to make an idle group send again. A time-out also follows a resend that sends nothing."""
+"""A way to make an idle group send again. If a resend sends nothing, a time-out follows at once."""
 WAKE_UPS: Final[tuple[WakeUp, ...]] = ("time-out", "resend", "time-out", "resend-all", "time-out")
-"""The order of attempts since the last progress. Resends come late, because they spread the value
-that the run wants to displace."""
+"""The order in which the ways are tried after the last progress. A time-out comes first, because a
+resend spreads the value already proposed, and a fork needs the group to decide another one."""
 
 
 class TimeOuts:
@@ -49,8 +50,8 @@ class TimeOuts:
     def together(self) -> bool:
         """Let the group's earliest time-out happen, and return whether there was one.
 
-        The same timer also expires at all members that are not in a later round. A short timer of
-        the normal case, which only one member has, thus expires alone.
+        The timer of the same name also expires at every other member that has it, unless that
+        member is in a later round.
         """
         driver = self._driver
         running = []
@@ -77,7 +78,7 @@ class TimeOuts:
         known_timers = profile.periodic_timers | profile.time_out_timers | process.timers.keys()
         counts_ticks = len(known_timers) == 1
         if not (counts_ticks or driver.next_time_out(process)):
-            return False  # it waits for messages, however often it polls
+            return False  # it has only polls, so no expiry would make it act
         for _ in range(MAX_TICKS if counts_ticks else MAX_TIMERS):
             if driver.expire_late(process):
                 return True

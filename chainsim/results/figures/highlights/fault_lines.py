@@ -1,9 +1,11 @@
 """Builds the summary's list of faults: one ``FaultLine`` for each period in which a fault was
 active.
 
-The run's history has the bare periods. This module adds details from the scenario, and corrects the
-times to when nodes really returned. A line's ``nothing`` says why the fault had no effect, and is
-empty if it had one. A fault is *untested* if it met no request and no outage.
+The run's ``History`` has the bare periods. This module adds details from the scenario, and corrects
+the end of a period to the time at which its nodes really came back.
+
+A line's ``nothing`` says why the fault had no effect, and is empty if it had one. A line is
+``untested`` if no request was waiting and no outage occurred while the fault was active.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ from scenarios.faults.process import Crash
 from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
 
-_OF_REQUESTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
+_REQUEST_FAULTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
 """The faults that consist of requests: an attacking client, and changes of validators or keys."""
 
 
@@ -66,13 +68,14 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
 
 
 def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
-    """Yields a fault's period, shortened for the nodes that a restart revived, even at the instant
-    of their crash or loss of power. Nodes that return at different times get separate lines."""
+    """Yields a fault's period, cut short for the nodes that a ``restart`` fault brought back from a
+    crash or power loss. Nodes that come back at different times get separate lines."""
     by_end: dict[int | None, list[str]] = {}
     for node in line.nodes if line.kind in ("crash", "power-loss") else ():
         stops, down_us = history.stops.get(node, ()), line.from_us
         if line.kind == "power-loss":
-            # It strikes at a later write, if at all: in the first stop that no other fault began.
+            # A power loss strikes only at the node's next disk write, if there is one. Its start is
+            # therefore the first stop of the node that no other fault accounts for.
             others = (other for other in history.faults if other.index != line.index)
             begun = {other.from_us for other in others if node in other.nodes}
             unexplained_us = (stop.from_us for stop in stops if stop.from_us not in begun)
@@ -81,7 +84,8 @@ def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
         for stop in stops:
             if stop.from_us <= back_us < stop.until_us:
                 back_us = stop.until_us
-        # A move to a standby site also brings a node back, but the fault goes on at the first.
+        # Only a restart ends the fault. A node that moves to its standby site also runs again, but
+        # its first site stays down.
         is_revived = back_us < (line.until_us or NEVER_US) and any(
             other.kind == "restart" and node in other.nodes
             for other in history.faults
@@ -109,8 +113,8 @@ def revived_crashes(history: History) -> set[int]:
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
     """The history's fault periods, with ``nothing`` and ``untested`` brought up to date.
 
-    A cut link that explains an outage, or a node's move to its standby site, has had an effect,
-    even if no message was sent across it.
+    The history regards a cut link as without effect if no message tried to cross it. That is
+    corrected here if the cut caused an outage, or made a node move to its standby site.
     """
     lines = requests.history.fault_periods()
     outages = [period for period in requests.service.periods if period.reason.cut_by]
@@ -118,10 +122,10 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
     for move in requests.history.moves:
         begun = (line for line in lines if move.node in line.nodes and line.from_us < move.at_us)
         active = [line for line in begun if move.at_us < (line.until_us or NEVER_US)]
-        if all(line.nothing for line in active):  # or else another fault explains the move
+        if all(line.nothing for line in active):  # no fault with a known effect explains the move
             moved_by += active
 
-    def is_reason(line: FaultLine) -> bool:
+    def had_effect(line: FaultLine) -> bool:
         during = (outage for outage in outages if outage.until_us > line.from_us)
         return line in moved_by or any(
             line.index in outage.reason.cut_by and outage.from_us < (line.until_us or NEVER_US)
@@ -129,17 +133,17 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
         )
 
     lines = tuple(
-        replace(line, nothing="") if line.nothing and is_reason(line) else line for line in lines
+        replace(line, nothing="") if line.nothing and had_effect(line) else line for line in lines
     )
     tested = {line.index for line in lines if _is_tested(line, requests)}
     return tuple(line if line.index in tested else replace(line, untested=True) for line in lines)
 
 
 def _is_tested(line: FaultLine, requests: Requests) -> bool:
-    """Whether a period of a fault met a request or an outage, or left a validator not voting."""
+    """Whether a fault's period overlaps a request or an outage, or left a validator not voting."""
     if not line.began:
         return False
-    if issubclass(traits_of(line.kind), _OF_REQUESTS) or _has_after_effect(line, requests):
+    if issubclass(traits_of(line.kind), _REQUEST_FAULTS) or _has_after_effect(line, requests):
         return True
     history = requests.history
     parts = until_restarts(line, history)
@@ -148,14 +152,16 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     stops = (stop for node in line.nodes for stop in history.stops.get(node, ()))
     still_down = [stop.until_us for stop in stops if stop.from_us <= until_us < stop.until_us]
     until_us = max([until_us, line.from_us + 1, *still_down])
-    # A request that is not sent yet can meet only the faults of clients.
+    # A fault of a client also affects requests that are due but unsent; others affect only sent
+    # ones.
     hits_client = any(node in requests.downtime or node in requests.absences for node in line.nodes)
     load = requests.awaited if hits_client else requests.under_way
     return any(spans.within(line.from_us, until_us) for spans in (load, requests.outages))
 
 
 def _has_after_effect(line: FaultLine, requests: Requests) -> bool:
-    """Whether a fault was the last to hit a validator before that stopped voting by itself."""
+    """Whether one of the fault's validators later stopped voting although it was running, and no
+    other fault hit that validator in between."""
     voters = requests.service.voters
     if not voters:
         return False
@@ -177,7 +183,7 @@ def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
 
 
 def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
-    """The validators for lack of whose signatures the ledger refused a removal."""
+    """Returns the validators that refused to sign a removal, if the ledger rejected it for that."""
     for row in requests.planned if removal.nothing else ():
         step = row.plan if row.chain_code == E_QUORUM else None
         if step and step.opposition and removed_by(step.operation) in removal.nodes:
@@ -186,7 +192,8 @@ def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
 
 
 def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:
-    """Extend a crash for as long as a lost vote log keeps its validators down."""
+    """Extend a crash while its validators refuse to boot because they lost their record of
+    votes."""
     if line.until_us is None:
         return line
     back_us = {node: _back_us(node, line.until_us, crash, history) for node in line.nodes}
@@ -198,14 +205,16 @@ def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:
 
 
 def _back_us(node: str, until_us: int, crash: Crash, history: History) -> int:
-    """When a node runs again after a crash that ends at ``until_us``; a new key may let it."""
+    """Returns when a node runs again after a crash that was to end at ``until_us``. That is later
+    only if its boot failed, and ``NEVER_US`` if it never came back."""
     failed_us = history.failed_boots.get(node, ())
     # A boot that fails takes no time, so the stops before and after it are one absence.
     back_us = until_us
     for stop in history.stops.get(node, ()):
         if stop.state == "down" and stop.from_us <= back_us < stop.until_us:
             back_us = stop.until_us
-    # Another fault may have put off the first boot after a loss of the disk.
+    # After a lost disk (amnesia), a later failed boot counts too: another fault may have delayed
+    # it.
     last_us = back_us if crash.mode == "amnesia" else until_us
     return back_us if any(until_us <= at_us <= last_us for at_us in failed_us) else until_us
 

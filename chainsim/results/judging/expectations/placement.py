@@ -1,8 +1,12 @@
 """Judges the expectations about where validators are and who owns them.
 
-``halt_alone_never`` and ``fork_alone_never`` demand that no single role, city or owner has enough
-validators to do that harm. ``max_downtime_per_year`` bounds the downtime that follows from their
-failure rates. None of them depends on the transactions of the run.
+An *expectation* is a condition in a scenario's ``[expect]`` table. ``halt_alone_never`` and
+``fork_alone_never`` demand that no single role, city or owner has enough validators to do that
+harm. ``max_downtime_per_year`` bounds the downtime that follows from the validators' failure rates.
+None of them depends on the transactions of the run.
+
+Each function returns an ``ExpectationLine``, in which ``covered`` says what was examined, and
+``doubt`` is a warning that accompanies a pass.
 """
 
 from __future__ import annotations
@@ -34,6 +38,8 @@ def alone(
     scenario: Scenario, harm: Literal["halt", "fork"], group: Group, committees: Sequence[Committee]
 ) -> ExpectationLine:
     """Check that no single role, city or owner can halt or fork the network (``harm``) alone."""
+    # ``share`` is the count in the worst validator set of the run: the largest group has ``have``
+    # validators, the harm takes ``needed``, and ``spare`` is the difference.
     share = closest(scenario, group, committees, NEEDED[harm], leaders_suffice=harm == "halt")
     wanted, got = f"fewer than {plural(share.needed, 'validator')}", str(share.have)
     if len(committees) > 1:
@@ -60,7 +66,8 @@ def alone(
 
 
 def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committee]) -> str | None:
-    """Warn of a group that can't halt the network by silence, but may by holding the lead."""
+    """Warn of a group that is too small to halt the network by not voting, but large enough to
+    force view changes until one of its members leads, and then to order nothing."""
     if committees[0].fault_model == "crash":
         return None  # the choice of such a protocol assumes that all validators are honest
     share = closest(scenario, group, committees, lambda n, _: to_hold_lead(scenario, n))
@@ -99,6 +106,7 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
     if not downtime.units:
         got = "nothing measured: no time in [reliability] applies to a validator"
     is_known = bool(downtime.units) and not downtime.failover_problem
+    # A *unit* is something that can fail, such as a validator or a city.
     counts = Counter(unit.kind for unit in downtime.units)
     units = (
         f"{counts[kind]} {kind if counts[kind] == 1 else kinds}"

@@ -4,11 +4,14 @@ An *order* is an authority's instruction, such as a freeze. If a fault delays it
 *escape*: settle before the order takes effect. A run can understate that in two ways:
 
 - The simulator *held back* a planned transaction (a *step*) until the order was executed. Up to
-  schema 4, even the target of a freeze waits for it, which a real party need not.
+  version 4 of the scenario format (``schema``), even the target of a freeze waits for it. From
+  version 5 on, such orders are *unannounced*, and nothing waits for them.
 - A payment, or an investor's *move* to another custodian, overtook the order, but no figure counts
   it.
 
-Steps that were held back behind another party's censored step are reported in the same way.
+Steps that were held back behind another party's censored step are reported in the same way. In a
+``HeldBack``, the fields ``censored_party`` and ``censored_type`` describe the order or censored
+step.
 """
 
 from __future__ import annotations
@@ -71,7 +74,7 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
 
 
 def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first step that got ahead of a delayed order, and that no figure of this run counts."""
+    """The first step that got ahead of a delayed order without being counted as escaped value."""
     overtakings = [*_overtaking_payments(requests, table), *_overtaking_moves(requests)]
     # A verb may send several transactions for one order.
     orders = {(step.source, order.due_us) for order, step in overtakings}
@@ -79,8 +82,8 @@ def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
 
 
 def overtaking_move(requests: Requests) -> HeldBack | None:
-    """The first move out of an account whose freeze or seizure was overdue. Such an order doesn't
-    follow the holdings, and a move is no settlement, so the escaped value leaves them out."""
+    """The first move out of an account whose freeze or seizure was overdue. The order then finds
+    the account empty, but a move is no settlement, so it doesn't count as escaped value."""
     return next((step for _, step in _overtaking_moves(requests)), None)
 
 
@@ -120,10 +123,10 @@ def _debited_account(step: Submission) -> str:
 def _overtaking_payments(
     requests: Requests, table: SettlementTable
 ) -> Iterator[tuple[RequestRow, HeldBack]]:
-    """Yields each order with the first settlement that it would have stopped, and that was planned
-    after it but settled before it.
+    """Yields each delayed order with the first settlement that overtook it: one that was planned
+    after the order, and that the order would have stopped.
 
-    Yields nothing if the run is compared with one without faults, which measures what escaped.
+    Yields nothing if there is a run without faults to compare with, since that measures escapes.
     """
     if table.baseline_liquidity is not None:
         return
@@ -131,8 +134,8 @@ def _overtaking_payments(
         if order.type not in tx.RESTRAINTS or not order.plan or order.plan.is_move:
             continue
         body = body_of(order.plan)
-        is_meant = order.code != NEEDLESS and order.plan.expect_code in ("", OK, ANY_CODE)
-        if not (body and tx.restraint_of(body) and is_meant):
+        should_apply = order.code != NEEDLESS and order.plan.expect_code in ("", OK, ANY_CODE)
+        if not (body and tx.restraint_of(body) and should_apply):
             continue
         if order.executed_us and not _was_delayed(order, requests, table):
             continue
@@ -157,7 +160,8 @@ def _overtaking_payments(
 
 
 def _planned_end_us(order: RequestRow, body: tx.Body, requests: Requests) -> int:
-    """When the plan first undoes an order, by a step that repeats all the fields they share."""
+    """The planned time of the first step that lifts an order, or ``NEVER_US``. Such a step has the
+    opposite type, such as UNFREEZE, and the same values in the fields that both types have."""
     for step in requests.planned:
         if step.type != tx.RESTRAINTS[order.type].lifted_by or step.due_us <= order.due_us:
             continue
@@ -188,9 +192,9 @@ def waits_for_orders(
     ]
     if not orders:
         return
-    # A step records only the last step that it waited for. That may be another one that was due at
-    # the same instant as an order, so those instants count too. But nothing waits for an order that
-    # is unannounced.
+    # Collect in ``behind`` the steps that waited for an order, directly or through other steps. A
+    # step records only the last step that it waited for, which may be another one that was due at
+    # the same instant as the order. So waiting for any step of that instant counts too.
     instants_us = {
         order.due_us
         for order in orders
@@ -227,7 +231,8 @@ def _was_delayed(order: RequestRow, requests: Requests, table: SettlementTable) 
 
 
 def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
-    """The first held step that ``wait = false`` in a script would release; None without any."""
+    """The first step that waited for another party's censored step, if any. Only cases in which one
+    of the two steps is in a script count, since there the user can set ``wait = false``."""
 
     scripts = {n for n, workload in enumerate(scenario.workload) if isinstance(workload, Script)}
     if not scripts:
@@ -248,7 +253,7 @@ def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
         roots[row.step] = root
         if not row.plan or not root.plan or row.plan.party == root.plan.party:
             continue
-        # With the setting on the censored step, no step waits for it.
+        # ``wait = false`` is best set on the censored step, because then no step waits for it.
         scripted = root.plan if root.workload in scripts else row.plan
         if scripted.workload in scripts:
             wait = HeldBack(

@@ -1,7 +1,8 @@
 """Business time: when each business day of a run begins and ends.
 
-A day begins when the scenario plans to open it, because a stalled chain opens no days and its own
-dates would hide how late it is. A day that is in no plan begins when the ledger opens it.
+A day begins at the time for which the scenario plans its DAY_OPEN transaction, even if the ledger
+executes that later. A stalled chain opens no new days, so by the ledger's own date nothing would
+ever be late. A day that is not planned begins when the ledger opens it.
 """
 
 from __future__ import annotations
@@ -54,7 +55,7 @@ class RealCalendar(NamedTuple):
     origin_us: int
     """The run's time 0, in microseconds since 1970."""
     since: date
-    """Earlier business days are historical: they have no real end."""
+    """The first business day that ends at a real midnight; earlier ones are historical dates."""
 
     def moment(self, at_us: int) -> datetime:
         return datetime.fromtimestamp((self.origin_us + at_us) / 10**6).astimezone()
@@ -105,7 +106,7 @@ class BusinessClock:
         return self._days[begun - 1] if begun else None
 
     def day_number(self, at_us: int) -> int:
-        """The number, from 0, of the day whose value a settlement at this time belongs to."""
+        """The number, from 0, of the business day on which a settlement at ``at_us`` counts."""
         # Opening hours and real time divide a run into days even if the ledger opens none.
         if self.hours or self.day_us == CLOCK_DAY_US:
             return self.days.number_at(at_us)

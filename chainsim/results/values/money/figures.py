@@ -1,9 +1,12 @@
-"""Reads figures of money, such as ``value_failed``, from the summary of a run's settlements.
+"""Looks up a *figure* (a named metric, such as ``value_failed``) in a run's ``Settlements``.
 
-Expectations, rankings, tables and charts all use this, and ``scenarios.tables.metrics`` declares
-the figures. Each has a value in the home currency, and one in every asset that has no exchange rate
-to it. They need only that summary, so they also exist for the quick runs with which a stress test
-screens its candidates.
+``Settlements`` summarises what became of the run's payments and trades. It has three kinds of
+totals: ``Impact`` (what the faults cost), ``HoldUp`` (the most value that the faults kept waiting
+at one moment) and ``TotalHarm`` (what went wrong for any reason). Each total is given in the home
+currency, and separately for every asset that has no exchange rate to that currency.
+
+``scenarios.tables.metrics`` declares the figures; expectations, rankings, tables and charts use
+them.
 """
 
 from __future__ import annotations
@@ -32,12 +35,13 @@ def money_figure(name: str, money: Settlements, asset: str = "") -> Measured | N
 
 
 def valued_assets(money: Settlements) -> list[str]:
-    """The assets that have figures of their own, the home currency first."""
+    """Return the assets in which totals are given, the home currency first."""
     totals: list[Impact | HoldUp | TotalHarm] = [*money.impacts, *money.hold_ups, *money.total_harm]
     return list(dict.fromkeys(total.asset for total in totals))
 
 
 def _of_impact(name: str, money: Settlements, asset: str) -> _Value:
+    """Return the field ``name`` of the asset's ``Impact``; None if the run didn't record it."""
     if not money.impacts or getattr(money.impacts[0], name) is UNSET:
         return None
     impact = money.impact(asset)
@@ -52,7 +56,8 @@ def _held_up(money: Settlements, asset: str) -> _Value:
 def _harm(money: Settlements, asset: str, only_urgent: bool) -> TotalHarm | None:
     harm = money.harm(asset)
     if harm and only_urgent:
-        # Without urgent payments the figure is unknown, so that a limit on it can't pass untested.
+        # A run without urgent payments gives None, not 0. Otherwise an expectation that limits this
+        # figure would pass without having been tested.
         return harm.urgent or None
     return harm
 

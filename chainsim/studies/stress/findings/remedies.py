@@ -1,11 +1,16 @@
 """Compares the settings of a stress test by their total harm, averaged over the same outages.
 
-A *setting* or *remedy* is one choice of the varied values, such as a later close or a standby site.
-The first setting is the reference, and ``results.money.remedy`` judges each other one against it.
+A stress test runs a market under many outages, each with a *target* (a city or party) and a start
+time. It can repeat them under several *settings*, also called *remedies*, such as a later close or
+a standby site. The first setting is the reference, and ``results.money.remedy`` judges each other
+one against it. *Harm* is the value that stays unsettled or settles late, and the delay.
 
-Total harm includes what a setting loses without any outage. Judging only the harm that an outage
-adds would favour a market in which so much fails anyway that little is left to lose. So the added
-harm and the day without an outage are judged separately, only to say where a difference comes from.
+The verdict rests on total harm, which includes what fails even without an outage. Judging only the
+harm that an outage adds would favour a market in which so much fails anyway that little is left to
+lose. The two parts are also judged separately, but only to explain where a difference comes from.
+
+A ``Point`` is the tuple of ``PATH=VALUE`` overrides that defines a run or a setting. A *screened*
+run is a quick estimate, made without simulating consensus.
 """
 
 from __future__ import annotations
@@ -37,7 +42,8 @@ HALT_US: Final = 60_000_000
 
 
 class Rise(msgspec.Struct, frozen=True):
-    """An outage that leaves more of the home currency unsettled than under the first setting."""
+    """An outage that leaves ``value`` more unsettled under a setting than under the first
+    setting."""
 
     target: str
     start: str
@@ -87,13 +93,15 @@ class _Harms(NamedTuple):
 
 
 _Runs = dict[tuple[PlannedOutage, int], RunRow]
-"""The runs of one setting, by the outage without its remedy, and the seed."""
+"""The runs of one setting. The key is (outage, seed), with the outage's ``remedy`` cleared so that
+the same outage has the same key under all settings."""
 _Compared = tuple[Point, list[_Harms]]
 """An outage, and its harm under each setting."""
 
 
 def compare_settings(ranking: Ranking) -> list[Setting]:
-    """The settings in the user's order; none if there is only one, or no money."""
+    """Return the settings in the user's order, each judged against the first. The list is empty if
+    there is only one setting, or if no money moved."""
     runs: dict[Point, _Runs] = {}
     for row in ranking.rows:
         outage = ranking.outage(row)
@@ -105,21 +113,21 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     outages = list(_same_outages(list(runs.values()))) if ranking.is_complete else []
     labels = cases(ranking)
     settings: list[Setting] = []
-    for place, (overrides, setting_runs) in enumerate(runs.items()):
+    for index, (overrides, setting_runs) in enumerate(runs.items()):
         rows = list(setting_runs.values())
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
-        mean = remedy.average([harms[place].total for _, harms in outages])
-        added = _added(mean, remedy.average([harms[place].baseline for _, harms in outages]))
-        change = _change(ranking, ranking.rows[0], rows[0])
-        # If this setting introduces credit, say that the first had none.
+        mean = remedy.average([harms[index].total for _, harms in outages])
+        added = _added(mean, remedy.average([harms[index].baseline for _, harms in outages]))
+        change = _change_text(ranking, ranking.rows[0], rows[0])
+        # If only this setting has overnight credit, the description says that the first had none.
         if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
-            change = _change(ranking, ranking.rows[0], rows[0], " (no credit)")
+            change = _change_text(ranking, ranking.rows[0], rows[0], " (no credit)")
         setting = Setting(
             overrides=overrides,
             name=labels[rows[0].point].remedy,
             value=labels[rows[0].point].remedy_value,
             change=change,
-            largest_rise=_largest_rise(outages, place, labels),
+            largest_rise=_largest_rise(outages, index, labels),
             outages=len(outages),
             is_interrupted=not ranking.is_complete,
             mean=mean,
@@ -142,8 +150,8 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
 
 
 def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scenario) -> bool:
-    """Whether the verdict on ``other`` speaks for more validators, or for a standby site that only
-    one of the two markets has. A remedy whose removal makes things worse is favoured too."""
+    """Whether the verdict on ``other`` against ``first`` is an argument for redundancy: the better
+    of the two scenarios has more validators, or a standby site that the worse one lacks."""
     if judgement is None or judgement.verdict not in ("helps", "trade-off", "worse"):
         return False
     worse, better = (other, first) if judgement.verdict == "worse" else (first, other)
@@ -154,36 +162,36 @@ def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scen
     return len(seats(better)) > len(seats(worse)) or bool(standbys(better) - standbys(worse))
 
 
-def _change(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "") -> str:
-    """Describe the change from one run's setting to another's. The ``remark`` explains the old
-    value, if only one setting differs."""
+def _change_text(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "") -> str:
+    """Describe the change from the setting of the run ``first`` to that of ``other``. ``remark`` is
+    appended to the old value, unless several values differ."""
     changed = set(ranking.outage(other).remedy) - set(first.point)
     if len(changed) > 1:
         remark = ""
     values = value_labels(ranking)
     phrases = []
-    for place, setting in enumerate(other.point):
+    for index, setting in enumerate(other.point):
         if setting in changed:
-            old = Value(_stated(first.point[place]), values[first.point][place] + remark)
-            new = Value(_stated(setting), values[other.point][place])
+            old = Value(_parsed_value(first.point[index]), values[first.point][index] + remark)
+            new = Value(_parsed_value(setting), values[other.point][index])
             phrases.append(ranking.settings.change(parse_setting(setting).path, old, new))
     return listed(phrases)
 
 
-def _stated(setting: str) -> object:
+def _parsed_value(setting: str) -> object:
     """The parsed value of a ``PATH=VALUE``."""
     return parse_value(parse_setting(setting).value)
 
 
 def _largest_rise(
-    outages: Sequence[_Compared], place: int, labels: Mapping[Point, Case]
+    outages: Sequence[_Compared], index: int, labels: Mapping[Point, Case]
 ) -> Rise | None:
-    """The outage that the setting at index ``place`` worsens most; None if it worsens none."""
+    """Return the outage that the setting at ``index`` worsens most; None if it worsens none."""
     rises = []
     for point, harms in outages:
         # ``harms[0]`` is the first setting's harm, and ``total[0]`` that in the home currency.
-        if harms[0].total and harms[place].total:
-            before, after = harms[0].total[0], harms[place].total[0]
+        if harms[0].total and harms[index].total:
+            before, after = harms[0].total[0], harms[index].total[0]
             value = after.value_unsettled - before.value_unsettled
             if value > 0 and labels[point].target:
                 rises.append(Rise(labels[point].target, labels[point].start, after.asset, value))
@@ -191,8 +199,8 @@ def _largest_rise(
 
 
 def baselines(ranking: Ranking, rows: Sequence[RunRow]) -> list[RunRow]:
-    """Pick a run of each day and seed from which to read the day without an outage; a full run
-    rather than an estimate."""
+    """Return one run for each day and seed, preferring a full run to an estimate. Every run also
+    carries the result of its day without an outage, so any of them gives that baseline."""
     return [min(sample, key=lambda row: row.is_screened) for sample in by_sample(ranking, rows)]
 
 
@@ -204,6 +212,7 @@ def without_outage(ranking: Ranking, rows: Sequence[RunRow]) -> Harm:
 def _same_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
     """Yield the outages whose harm is known under all settings."""
     targets = [{outage.target for outage, _ in runs} for runs in settings]
+    # For each setting, any one run of each (day, seed), which supplies the harm without an outage.
     samples = [
         {(outage.day, seed): row for (outage, seed), row in runs.items()} for runs in settings
     ]
@@ -217,8 +226,9 @@ def _same_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
             if key in runs:
                 harms.append(_harms(runs[key], is_estimate=is_estimate))
             elif outage.target not in own_targets and (outage.day, seed) in own_samples:
-                # Only another setting uses this city or party, so its loss changes nothing here.
-                # Leaving the outage out would hide a halt that a remedy only moves to a new city.
+                # This setting doesn't use the outage's city or party, so the outage costs it
+                # nothing. The outage must still count, or a remedy that merely moves the weak point
+                # to a new city would look perfect.
                 _, baseline = _harms(own_samples[outage.day, seed], is_estimate=is_estimate)
                 harms.append(_Harms(baseline, baseline))
         if len(harms) == len(settings):
@@ -236,10 +246,10 @@ def _added(total: Harm, baseline: Harm) -> Harm:
     if not baseline:
         return ()
     anyway = {harm.asset: harm for harm in baseline}
-    return tuple(_beyond(harm, anyway.get(harm.asset)) for harm in total)
+    return tuple(_subtract(harm, anyway.get(harm.asset)) for harm in total)
 
 
-def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
+def _subtract(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
     """Subtract the harm that occurs ``anyway``, without an outage, from ``harm``."""
     if anyway is None:
         return harm
@@ -250,8 +260,8 @@ def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
         value_settled_late=max(0, harm.value_settled_late - anyway.value_settled_late),
         overnight_credit=max(0, harm.overnight_credit - anyway.overnight_credit),
         mean_delay_us=delay_us,
-        # What never settles counts until the end in both runs, so the difference is no bound.
+        # Both delays may be lower bounds, but their difference is not a lower bound.
         delay_at_least=False,
-        urgent=_beyond(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
-        unblocked=harm.unblocked and _beyond(harm.unblocked, anyway.unblocked or anyway),
+        urgent=_subtract(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
+        unblocked=harm.unblocked and _subtract(harm.unblocked, anyway.unblocked or anyway),
     )

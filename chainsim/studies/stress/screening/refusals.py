@@ -13,12 +13,13 @@ service. A *row* is one run of a stress test. For the following cases, that mode
 - Days shorter than ``calendar.day = "24h"``: latencies decide what is late.
 - ``--rank`` by a figure that is not money, or a scenario without assets: only money is measured.
 - An external protocol: its process can't be shared among the rows.
-- A variant with its own order of leaders: the probe tries each turn of the usual rotation.
-- A step with an entry node of its own, and the verbs ``admit`` and ``expel``.
+- A protocol with its own order of leaders: screening measures the speed under the usual rotation.
+- A transaction that names the node through which it is sent.
+- The actions ``admit`` and ``expel``, which change the validator set.
 
-Both commands run a market in full if only its run shows the obstacle: the ledger changes its
-validators, or an authority's order races with what it blocks even without an outage. In other
-markets, only the outages that could meet an order run in full (``races``).
+Two obstacles show only once the market has run: the ledger changes its validators, or an
+authority's order, such as a freeze, races with a payment even without an outage. Both commands then
+fall back to full runs. The module ``races`` finds the single outages that cause such a race.
 """
 
 from __future__ import annotations
@@ -86,7 +87,8 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
 
 
 def light_pace(setup: Simulation, health: Health | None) -> Pace:
-    """The network's measured speed. Raises ``NotScreenable`` unless the plan's load is light."""
+    """Return the network's speed without faults, as measured in ``health`` (None: the measurement
+    failed). Raises ``NotScreenable`` unless the planned load is light."""
     if health is None:
         raise NotScreenable("this network leaves requests unanswered even without faults")
     # Serve the planned transactions one by one at half the measured speed, and watch the backlog.
