@@ -63,8 +63,8 @@ _SENT: Final = " sent "
 
 
 def blamed(cause: str) -> NodeId:
-    """Parse the blamed node's name from the text of a ``liar-caught`` milestone. That text is
-    hashed into the run's digest, so the name can't become a field of its own."""
+    """Return the blamed node's name from the text of a ``liar-caught`` milestone (a trace event).
+    A separate field for the name would change the hashes of recorded traces."""
     return cause.partition(_SENT)[0]
 
 
@@ -203,7 +203,8 @@ class Observer:
         return self._out
 
     def idle(self, _now_us: int) -> Idle | None:
-        """Describe the observer's periodic polling, so that the simulator can skip idle time."""
+        """Describe the observer's periodic polling, so that the simulator can skip idle time.
+        Returns None during a round, or if the polls have no regular period yet."""
         n, block_time_us = self.committee.n, self._anchor.time_us
         longest_us = n * (self._poll_us + 2 * (n + len(self._directory)) * self._answer_us)
         if self._round is not None or not 0 < self._cycle_us <= longest_us:
@@ -292,12 +293,12 @@ class Observer:
         if self.roster.tries < self.committee.n + len(self._non_members):
             self._ask()
             return
-        # A weak quorum (f + 1) includes an honest validator, so the data really was pruned.
+        # Nobody supplied the data. If f + 1 declined, one of them is honest, so it was pruned.
         is_pruned = self.roster.declines >= self.committee.weak_quorum
         self.roster.tries = self.roster.declines = 0
         round_ = self._round
         if self.phase is Phase.HEADERS and round_ is not None and round_.headers:
-            round_.lowest = round_.top + 1  # no validator still has the lower ones
+            round_.lowest = round_.top + 1  # settle for the headers so far; older ones were pruned
             self._advance()
         elif self.phase is Phase.BALANCES and round_ is not None:
             round_.wanted.clear()  # the checkpoint and its balances were pruned
@@ -376,8 +377,8 @@ class Observer:
             if self._configurations.learn(certified):
                 self._follow(certified)
             newest = certified
-        if newest is None and self.roster.tries >= self.committee.n:
-            self._reject()  # this non-member has no news, but another one may
+        if newest is None and self.roster.tries >= self.committee.n:  # a non-member was asked
+            self._reject()  # it has no news, but another one may
             return
         self._answered()
         if newest is None:
@@ -424,7 +425,8 @@ class Observer:
         readers = {*round_.readers, answer.sender}
         why = round_.add_receipts(answer)
         if why and len(readers) > 1 and not round_.readers:
-            # A receipt is missing, but several validators supplied parts: blame none of them.
+            # A missing receipt has made the round start this account over. Several validators
+            # supplied its receipts, so none of them can be blamed.
             self._reject()
         else:
             self._judge(answer, why)
@@ -446,7 +448,7 @@ class Observer:
         if round_.contradicts:
             self._stop("two histories are certified: more than f validators are hostile")
             return
-        if round_.top >= round_.lowest:
+        if round_.top >= round_.lowest:  # headers are fetched downwards, from top to lowest
             self.phase = Phase.HEADERS
         elif round_.wanted:
             self.phase = Phase.BALANCES

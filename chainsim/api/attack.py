@@ -46,7 +46,8 @@ from scenarios.schema import Scenario
 
 PAGE: Final = "attack.html"
 PARTIAL_PAGE: Final = "attack-interrupted.html"
-"""The sheet of an interrupted test, if an earlier test has left a ``PAGE``."""
+"""The sheet's name after an interruption, so that it doesn't overwrite an earlier test's
+``PAGE``."""
 
 
 class AttackJob:
@@ -82,9 +83,10 @@ class AttackJob:
             self.folder.mkdir(parents=True, exist_ok=True)
 
     def long_run_warning(self) -> str:
-        """A warning if the idle time before the attacks takes over a minute; otherwise empty."""
+        """A warning if simulating up to the attacks will take over a minute; otherwise empty."""
         market = self.market
-        # Every run starts at genesis. A bid, which may be days later, is also run without attack.
+        # Each goal's run must first reach the market's opening. An attack on a bid must reach that
+        # bid, perhaps days later, and does so twice: with and without the attack.
         bid_us = min((bid.at_us for bid in market.rival_bids), default=0)
         return long_test_warning(market.base, len(Aim) * market.opening.at_us + 2 * bid_us)
 
@@ -105,7 +107,7 @@ class AttackJob:
                 self.rows[aim] = plan
         progress(0, len(plans))
         for done, (row, text) in enumerate(self._demonstrate(plans, jobs, on_fallback), 1):
-            saved = self._saved(row, text, f"{row.goal}.toml")
+            saved = self._write(row, text, f"{row.goal}.toml")
             self.rows[row.goal] = self._planner.with_powers(replace(row, demonstration=saved))
             progress(done, len(plans))
         self._leader_remedy = self._try_other_leaders()
@@ -128,7 +130,7 @@ class AttackJob:
                 finished, pending = wait(pending, stopping.POLL_S, FIRST_COMPLETED)
                 yield from (future.result() for future in finished)
 
-    def _saved(self, row: GoalResult, text: str, name: str) -> Demonstration:
+    def _write(self, row: GoalResult, text: str, name: str) -> Demonstration:
         """Write the scenario file of a goal's demonstration, and return it with that path."""
         file = self.folder / name
         write_or_refuse(file, text)
@@ -136,13 +138,15 @@ class AttackJob:
         return replace(row.demonstration, file=file.as_posix())
 
     def _try_other_leaders(self) -> LeaderRemedy | None:
-        """Try whether the goals that the members can reach fail once they may not lead."""
+        """Test a remedy: barring the members from leading. Rerun each attack that this should
+        prevent, and return the remedy if at least one of them then fails."""
         leaders = leaders_without_members(self.market)
         if not leaders:
             return None
         setting = f"consensus.leaders={','.join(leaders)}"
         try:
-            # Reload the user's input, since it may not allow a list, as with the Besu preset.
+            # Reloading validates the setting: the preset "besu", for one, allows no list of
+            # leaders.
             market = AttackedMarket(self._reload(setting), sorted(self.market.members.nodes))
         except Refused:
             return None
@@ -155,7 +159,7 @@ class AttackJob:
             if isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE:
                 row, text = demonstrate(plan, _conditions(market))
                 if row.answer is Answer.NO:
-                    failed_attacks[aim] = self._saved(row, text, f"{aim}-with-other-leaders.toml")
+                    failed_attacks[aim] = self._write(row, text, f"{aim}-with-other-leaders.toml")
         if not failed_attacks:
             return None
         return LeaderRemedy(
@@ -209,8 +213,9 @@ class AttackTest(GivesHints):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The code of ``--strict``: 1 if a goal is possible that fewer seats would prevent, or if
-        the coalition holds all listed leaders; 70 if a run reached an impossible goal."""
+        """The exit code under ``--strict``. It is 1 if the coalition has more seats than the
+        protocol tolerates, or holds all listed leaders. It is 70, a bug in chainsim, if an attack
+        succeeded that should be impossible."""
         if any(row.is_contradiction for row in self.findings.goals):
             return ExitCode.INTERNAL
         remedy = self.findings.remedy

@@ -1,9 +1,13 @@
 """Saves and shrinks what a sweep found: failures, and runs that ended without a verdict.
 
 A *sweep* runs a scenario under random faults, and collects similar failures in a ``Group``. To
-*shrink* a failure is to find a smaller scenario that still fails. Some failures come from a
-standalone ledger, without network or consensus (``ledger_only``). ``checkpoint`` raises
-``Abandoned`` once the time limit is over, and ``grace`` allows a little time beyond it.
+*shrink* a failure is to find a smaller scenario that still fails. A failure is saved by running it
+again into a *run folder*, which holds its trace and results. Without such a folder, only the
+scenario is saved, and ``group.repeat`` holds the command that reproduces the failure. That happens
+when time is short, or when the failure came from a ledger without a network (``ledger_only``).
+
+``checkpoint()`` raises ``Abandoned`` once the sweep's time limit is over. Inside ``with grace()``,
+it allows a little more time.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ SMALLEST: Final = "smallest.toml"
 STEP_US: Final = 1_000_000
 """Virtual time per script step when a failure of a standalone ledger is rerun on a network."""
 SILENT_S: Final = 2.0
-"""The time after which the saving of a run is announced."""
+"""The seconds after which the user is told that a run is still being saved."""
 
 
 class Observer:
@@ -89,8 +93,8 @@ class Saver:
         return scenario_of(self._job, group.seed, group.scenario)
 
     def run_folder(self, scenario: Scenario) -> str:
-        """Run a scenario again, into a run folder; return that folder. A run without progress is
-        interrupted where the sweep gave it up. Raises ``Abandoned``."""
+        """Run a scenario again to write its run folder, and return the folder's path. A stuck run
+        is stopped at the same point as in the sweep. Raises ``Abandoned``."""
         start_ns, is_announced = wall_clock.now_ns(), False
 
         def progress(_so_far: Progress) -> None:
@@ -103,13 +107,16 @@ class Saver:
         return run_folder(scenario, self._out, self._job.further, progress, gives_up=True)
 
     def confirm(self, group: Group) -> None:
-        """Run again a failure that an earlier version (``recorded_by``) left in the journal. If it
-        repeats, clear ``recorded_by``, so that the group can be saved."""
+        """Check whether a failure that an earlier chainsim version found still occurs.
+
+        Such failures are known from the journal of a resumed sweep, and have ``recorded_by`` set.
+        If the failure repeats, that field is cleared, so that ``record`` will save the group.
+        """
         scenario = load_recorded(group.scenario, group.recorded_by)
         if scenario is None:
             scenario = scenario_of(self._job, group.seed)
             if not group.ledger_only and fault_kinds(scenario) != group.faults:
-                return  # the seed draws other faults than it did
+                return  # this version draws different faults from the seed
         failure = Found(group.check, group.kind, "", group.category, exception=group.exception)
         with suppress(Abandoned), grace():
             checkpoint()
@@ -159,23 +166,22 @@ class Saver:
                     group.run_dir, group.repeat = self.run_folder(small.scenario), ""
                 else:
                     needs = needed_for(failure, small.scenario)
-        # ``group.repeat`` is the command that repeats a failure which has no run folder.
         target = Path(group.run_dir) / SMALLEST
         if group.repeat:
             target = self._file(group, scenario, f"-{SMALLEST}")
             group.repeat = self._command(group, target, small.scenario)
-        on_ledger = group.ledger_only and group.repeat
-        resume_command = on_ledger or _continuation(small, target, observer)
+        ledger_command = group.repeat if group.ledger_only else ""
+        resume_command = ledger_command or _shrink_command(small, target, observer)
         _write(small, target, resume_command)
         group.shrunk, group.shrunk_failure = target.as_posix(), as_told(failure, small.scenario)
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
         lines += (f"It also needs {condition}." for condition in needs)
-        further = []
-        for found in small.outcome.found:  # the sweep's report shows the failure itself
-            texts = found.others if found is failure else (found.detail, *found.others)
-            further += [f"  {found.check}: {text}" for text in texts]
-        if further:
-            lines += "Further findings:", *further
+        extra_lines = []
+        for finding in small.outcome.found:  # the sweep's report shows the failure itself
+            texts = finding.others if finding is failure else (finding.detail, *finding.others)
+            extra_lines += [f"  {finding.check}: {text}" for text in texts]
+        if extra_lines:
+            lines += "Further findings:", *extra_lines
         observer.note("\n".join(lines))
         if not small.complete:
             observer.note(f"Shrinking reached its limit. Continue with: {resume_command}")
@@ -203,9 +209,12 @@ def run_folder(
     *,
     gives_up: bool = False,
 ) -> str:
-    """Run a failing scenario into a run folder under ``out``; return that folder. Raises
-    ``Abandoned`` once the grace after the deadline is over."""
-    built: list[Simulation] = []
+    """Run a failing scenario into a run folder under ``out``, and return that folder's path.
+
+    ``further`` names optional checks to enable. With ``gives_up``, a run that makes no progress is
+    stopped. Raises ``Abandoned`` if the time limit and its grace period run out.
+    """
+    built: list[Simulation] = []  # gives the watchdog the simulation's clock, once there is one
 
     def run(simulation: Simulation, _progress: object) -> RunResult:
         built.append(simulation)
@@ -226,7 +235,7 @@ def _with_time_for_steps(scenario: Scenario) -> Scenario:
 
 def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
     """Writes a shrunk scenario; if shrinking is unfinished, a comment says how to resume it."""
-    _write(small, target, _continuation(small, target, observer))
+    _write(small, target, _shrink_command(small, target, observer))
 
 
 def _write(small: Shrunk, target: Path, continuation: str) -> None:
@@ -236,7 +245,7 @@ def _write(small: Shrunk, target: Path, continuation: str) -> None:
     write_or_refuse(target, header + brief_toml(small.described()))
 
 
-def _continuation(small: Shrunk, target: Path, observer: Observer) -> str:
+def _shrink_command(small: Shrunk, target: Path, observer: Observer) -> str:
     """The command that resumes shrinking the scenario in ``target``."""
     file = shell.quote(as_argument(target))
     options = f"--check {small.check}" + ("" if target.name == SMALLEST else f" -o {file}")

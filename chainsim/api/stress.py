@@ -77,9 +77,9 @@ class StressJob:
         preview: Callable[[Analysis, Path], None] | None = None,
         program: str = "chainsim",
     ) -> None:
-        """``load`` applies overrides to the user's scenario, and ``say`` shows a note. ``preview``
-        receives the analysis of the screened rows and the path of their provisional page.
-        ``program`` is the name of chainsim in suggested commands."""
+        """``load`` returns the user's scenario with a given list of overrides applied. ``say``
+        shows a note. ``preview`` is called once screening is done, with the provisional analysis
+        and the path of its HTML page. ``program`` is the name of chainsim in suggested commands."""
         _check(options)
         self._options: Final = options
         self._say: Final = say
@@ -93,8 +93,9 @@ class StressJob:
             options.step_us,
         )
         self.gaps: Final = list(dict.fromkeys(grid.gaps))
-        """Sentences on the outages that were left out."""
+        """Sentences that tell the user which outages could not be tested."""
         self._fixed: Final = (*options.overrides, *grid.overrides)
+        """The overrides that apply to every run."""
         outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
             f"Testing {outages} of {long_duration(options.length_us)}, and the worst starts "
@@ -121,7 +122,7 @@ class StressJob:
                 options.seeds,
                 say,
                 grid=grid,
-                confirms=[quoted_rows],  # the rows that the findings quote get full runs
+                confirms=[quoted_rows],  # also confirm each row that the report cites
                 falls_back=True,
                 preview=self._on_screened,
             )
@@ -141,7 +142,8 @@ class StressJob:
         resume: bool,
         on_fallback: OnFallback = None,
     ) -> None:
-        """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""
+        """Run the outages in ``jobs`` workers. Each finished row is written to a journal in the
+        test's folder, from which ``resume`` continues an interrupted test."""
         with closing(Journal(self.folder, self.variants, resume=resume)) as journal:
             self.folder = journal.folder
             if journal.note:
@@ -149,13 +151,14 @@ class StressJob:
             self.runs.run(jobs, progress, where, journal, on_fallback)
 
     def save(self) -> Analysis:
-        """Analyse the finished rows, of which there must be one, and write them and the page."""
+        """Analyse the finished rows, and write the CSV file and the page. Needs at least one
+        row."""
         return self._write(self.runs.ranking(asks_screening=True))
 
     def _write(self, ranking: Ranking) -> Analysis:
         analysis = Analysis(ranking, self.variants.scenarios)
-        rows, further = rank_cells(analysis.ranking, self.command)
-        write_or_refuse(self.folder / ROWS, as_csv(rows, None, further))
+        rows, extra_columns = rank_cells(analysis.ranking, self.command)
+        write_or_refuse(self.folder / ROWS, as_csv(rows, None, extra_columns))
         gaps = self.gaps if ranking.is_complete else [RESUME, *self.gaps]
         write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, gaps))
         return analysis

@@ -3,8 +3,9 @@
 All tables are read side by side in the order of their heights, so memory doesn't grow with the
 chain. The file is untrusted: any cell may hold any value, and a wrong one raises ``Damage``.
 
-The *origin* has the genesis and the signature scheme, and the *extent* is the chain's recorded
-size. Early releases stored neither, nor the signed batches; their extent is None.
+The ``Origin`` holds the genesis and the signature scheme. The *extent* records the last height
+(``tip``) and how many blocks and checkpoints were stored. Releases before 0.12.0 stored neither of
+these in the database, nor the signed batches. For their files, ``_extent`` is None.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ from nodes.ledger.values.records import BalanceKey
 from nodes.ledger.versions import RULES_V8
 
 _MINTED: Final = msgspec.json.Decoder(tuple[tuple[str, int], ...])
+"""Decodes a receipt's column ``minted``: pairs of an asset and the amount created."""
 _DATA: Final = msgspec.json.Decoder(dict[str, str])
 
 
@@ -67,9 +69,11 @@ class RunSource:
 
     def slots(self) -> Iterator[Slot]:
         """Yields all that is stored for each height, then checks that no rows are left over."""
+        # ``later_release`` is a hint for the user, set if a newer chainsim seems to have written
+        # the genesis. Block 1 can't be verified against such a genesis.
         if self.height and (hint := self.origin.later_release):
             raise Damage(1, f"it doesn't follow from the stored genesis{hint}")
-        orders = dict(BLOCK_TABLES)
+        orders = dict(BLOCK_TABLES)  # table -> the columns to sort it by
         if self._extent is not None:
             orders.update(batches="height", checkpoints="height")
         cursors = {name: _Cursor(self._database, name, order) for name, order in orders.items()}
@@ -99,11 +103,11 @@ class RunSource:
     def compare_balances(
         self, opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]
     ) -> None:
-        stored, right = list(self._database.rows("balances")), balance_rows(opening, final)
+        stored, expected = list(self._database.rows("balances")), balance_rows(opening, final)
         if self._extent is None:  # early releases omit emptied accounts
             stored = [row for row in stored if row[-1] != 0]
-            right = [row for row in right if row[-1] != 0]
-        if difference := row_difference("balances", columns_of("balances"), stored, right):
+            expected = [row for row in expected if row[-1] != 0]
+        if difference := row_difference("balances", columns_of("balances"), stored, expected):
             raise Damage(None, f"after the last block, {difference}")
 
     def compare_state(self, root: Digest | None) -> None:
@@ -114,10 +118,11 @@ class RunSource:
 
 
 def _require_early_rules(version: int) -> None:
-    """Raises ``Damage`` if a chain without signed data has ledger rules too new for that.
+    """Raises ``Damage`` if the ledger's rules are from release 0.12.0 (``RULES_V8``) or later.
 
-    The rules' version is hashed into the chain, whereas anyone can edit the release that a folder
-    names.
+    This is called for files without signed batches, which are verified less strictly. A forger
+    could delete tables to make a new file look old, but can't alter the rules' version, which is
+    hashed into the chain.
     """
     if version >= RULES_V8:
         raise Damage(
@@ -135,10 +140,11 @@ class _Cursor:
         self._rows: Final = database.select(f"SELECT * FROM {table} ORDER BY {order}")
         self._next: Row | None = next(self._rows, None)
         self._stray: Row | None = None
-        """A row with an impossible height. It is reported last, so that the error can first name a
-        block that lacks it."""
+        """A row whose height is invalid. It is reported only at the end, because an error about the
+        block from which this row is missing is more helpful."""
 
     def take(self, height: int) -> list[Row]:
+        """Returns the rows at ``height``. Heights must be asked for in ascending order."""
         taken = []
         while self._next is not None:
             row_height = self._next[0]
@@ -152,6 +158,7 @@ class _Cursor:
         return taken
 
     def require_end(self) -> None:
+        """Raises ``Damage`` if any row was skipped or is left over."""
         if row := self._stray or self._next:
             place = f"at height {row[0]!r:.24}, where the chain has no block"
             raise Damage(None, f"the table {self._table} has a row {place}")
@@ -168,7 +175,8 @@ def _reading(height: int, table: str) -> Iterator[None]:
 
 @cache
 def _vote_class(type_name: str | None) -> type[Commit]:
-    """A class whose votes sign the same bytes as a protocol's own votes of this type."""
+    """Returns a subclass of ``Commit`` with the message type ``type_name``. The type is part of the
+    signed bytes, so stored votes verify only under the name that their protocol used."""
     return type("StoredVote", (Commit,), {"TYPE": type_name})
 
 
@@ -195,8 +203,8 @@ class _BlockRows:
         with _reading(height, "votes"):
             vote = _vote_class(origin.vote_type)
             votes = tuple(
-                vote(chain, epoch, str(sender), own_view, height, unhex(digest), unhex(signature))
-                for _, own_view, sender, digest, signature in rows["votes"]
+                vote(chain, epoch, str(sender), vote_view, height, unhex(digest), unhex(signature))
+                for _, vote_view, sender, digest, signature in rows["votes"]
             )
         self.certificate: Certificate = CommitCertificate(
             epoch, view, height, self.header.batch_digest, votes
@@ -223,8 +231,8 @@ class _BlockRows:
         # The receipts after those of the transactions are the ledger's own (system receipts).
         if position < len(transactions):
             index = position
-            _, own_position, _, *named, _, _ = transactions[position]  # sender, number and type
-            if (own_position, *named) != (position, sender, number, type_name):
+            _, tx_position, _, *named, _, _ = transactions[position]  # sender, number and type
+            if (tx_position, *named) != (position, sender, number, type_name):
                 raise Damage(height, f"the transaction at position {position} has another receipt")
         receipt = Receipt(
             height=height,
@@ -239,6 +247,7 @@ class _BlockRows:
             data=tuple(_DATA.decode(data).items()),
         )
         _ = receipt.digest  # raises here for a number that is too large to be hashed
+        # A file without batches must not upgrade to newer rules in mid-chain either.
         if self.batch is None and (type_name, code) == ("RULES_UPGRADE", OK):
             _require_early_rules(int(dict(receipt.data).get("version", 0)))
         return receipt

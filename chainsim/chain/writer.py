@@ -63,7 +63,8 @@ def write_chain(
 
 
 def replace_balances(path: Path, rows: Sequence[Row]) -> None:
-    """Replaces the balances of a chain with gaps, whose postings don't add up to them."""
+    """Overwrites the final balances. If some blocks are missing, ``write_chain`` can't derive the
+    right ones from the postings."""
     with _transaction(path) as connection:
         connection.execute("DELETE FROM balances")
         _insert(connection, "balances", rows)

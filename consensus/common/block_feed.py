@@ -1,10 +1,13 @@
-"""Sends decided blocks to peers that lag, faster than the chain grows (rule 17).
+"""Sends decided blocks to peers that lag, faster than the chain grows (PBFT rule 17).
 
-A peer reports its height in periodic STATUS messages. Each is answered with the blocks that follow
-those already sent, with the certificates that prove them. Until its next STATUS, the peer also gets
-one more for each block that is executed here. So it gains on the chain at any block rate. Once it
-has caught up, it gets the blocks whose votes it had dropped as too early, and can join the
-agreement without a pause in the load. A STATUS without a signature is a non-member's.
+A peer reports its height in periodic STATUS messages. This node answers each with the next few
+blocks and their certificates. Until the next STATUS, it also sends one more block whenever it
+executes a block itself. So the peer gains on the chain, however fast blocks are produced.
+
+A peer that lagged far has dropped the votes for the newest blocks, so the feed supplies those
+blocks too. The peer can then rejoin the agreement even under continuous load.
+
+Nodes outside the validator set (*non-members*) send their STATUS without a signature.
 """
 
 from __future__ import annotations
@@ -41,9 +44,10 @@ class BlockFeed:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self._feeds: Final[dict[str, Feed]] = {}
+        """The feeds by peer. Unsigned requests may be forged, so they have separate keys."""
 
     def is_gaining(self, status: Status) -> bool:
-        """Whether the peer that sent ``status`` is being sent blocks, and has executed more."""
+        """Whether the peer is being sent blocks, and has advanced since its previous STATUS."""
         feed = self._feeds.get(asker_of(status))
         return feed is not None and status.executed > feed.executed
 
@@ -64,28 +68,29 @@ class BlockFeed:
         self, request: Status | FetchState, executed: Sequence, *, must_follow: bool = False
     ) -> None:
         """Send the next blocks to a peer at height ``executed``, resending if it made no progress.
-        Keep sending new blocks too, unless the peer is close enough to have buffered their
-        votes."""
+
+        Also start a feed, unless the peer is so close that it still has the votes for the missing
+        blocks in its buffer. ``must_follow`` starts a feed in any case.
+        """
         core, limits, asker = self.core, self.core.limits, asker_of(request)
-        sent, room, before = executed, limits.blocks_per_resend, self._feeds.get(asker)
-        # The peer is making progress, so don't repeat blocks, and allow more the faster it
-        # executes.
-        if before is not None and executed > before.executed:
-            sent = max(sent, before.sent)
-            room += 2 * (executed - before.executed)
+        sent, allowance, previous = executed, limits.blocks_per_resend, self._feeds.get(asker)
+        # If the peer makes progress, don't repeat blocks, and allow more the faster it executes.
+        if previous is not None and executed > previous.executed:
+            sent = max(sent, previous.sent)
+            allowance += 2 * (executed - previous.executed)
         if not request.signature:
             sent = max(sent, core.membership.newcomers.expected_height(request.sender, executed))
-        ceiling = executed + min(room, limits.batches_ahead)
+        ceiling = executed + min(allowance, limits.batches_ahead)
         until_us = core.now_us + FEED_INTERVALS * core.parameters.status_interval_us
         feed = Feed(request.sender, executed, sent, ceiling, until_us)
         feed = self._send(feed, limits.blocks_per_resend)
         buffered = core.catch_up.buffered_heights if request.signature else limits.heights_ahead
-        if must_follow or before is not None or core.executed - executed > buffered:
+        if must_follow or previous is not None or core.executed - executed > buffered:
             self._feeds[asker] = feed
 
     def skip_to_tip(self, newcomer: NodeId) -> Sequence:
-        """Leave the blocks executed so far to ``newcomers`` (rule 28). Returns the last block that
-        this feed has dealt with, or 0."""
+        """Mark all executed blocks as sent to a node that is about to join the validator set, since
+        ``newcomers.py`` sends them instead (rule 28). Returns the last block sent before, or 0."""
         asker = unsigned_asker(newcomer)
         feed = self._feeds.get(asker)
         if feed is None:

@@ -1,6 +1,8 @@
-"""The declaration that Raft and external protocols share: elected leaders, and no signed votes.
+"""The base ``Declaration`` for Raft and for protocols that run in an external process.
 
-These protocols are *opaque*: the checks can't read their messages, and judge only their decisions.
+A declaration tells the simulator and the checks about a protocol: its message types, its leader,
+and its proof of a decision. These protocols are *opaque*: the checks can't read their messages, and
+judge only their decisions. They have elected leaders, and no signed votes.
 """
 
 from __future__ import annotations
@@ -29,11 +31,12 @@ def _last_proposer(committee: Committee, _view: View, proposer: NodeId) -> NodeI
 
 
 def _all_members(committee: Committee, _view: View) -> tuple[NodeId, ...]:
+    """Send a client's request to all validators, because the leader can't be computed."""
     return committee.ids
 
 
 class OpaqueDeclaration(Declaration, frozen=True, kw_only=True, dict=True):
-    """Declares a protocol whose only message types are ``others``."""
+    """Declares a protocol without PBFT's phases. All its message types are listed in ``others``."""
 
     opaque: bool = True
     changes: tuple[type[Message], ...] = ()
@@ -44,7 +47,8 @@ class OpaqueDeclaration(Declaration, frozen=True, kw_only=True, dict=True):
         default_factory=lambda: {LEADER_ELECTED: "it became the leader of a term"}
     )
     replication: tuple[type[Message], ...] = ()
-    """The types among ``others`` that carry a batch and that acknowledge it, if they are known."""
+    """The message types that carry a batch and acknowledge it, if known. No block is decided
+    without them, so ``needed`` returns their names."""
 
     @property
     def needed(self) -> tuple[str, ...]:

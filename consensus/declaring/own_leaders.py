@@ -1,10 +1,9 @@
-"""Finds out which order of leaders a user's variant of PBFT or QBFT really has.
+"""Finds out in which order the leaders rotate in a user's subclass of PBFT or QBFT.
 
-``Declaration.leader`` may only describe a variant, whose own code then implements the order. So the
-two can disagree: a variant of QBFT may leave the field at its default, which is PBFT's rule, and
-another may declare an order that it never implements. The checks would then blame the variant for
-following the built-in (*shipped*) order. So a sample replica is built, and asked who leads each
-view.
+The checks must know who should lead each view, and normally read that from ``Declaration.leader``.
+But that field only describes the replica's code, and may be wrong. For example, a subclass of QBFT
+may leave it at the default, which is PBFT's order. The checks would then report a correct leader as
+wrong. So this module builds a sample replica, and asks it who leads each view.
 """
 
 from __future__ import annotations
@@ -23,17 +22,19 @@ from consensus.types import Committee, LeaderRule, Member
 SAMPLE_IDS: Final = tuple(f"r{number}" for number in range(7))
 """The validators of the replica that is asked."""
 SAMPLE_VIEWS: Final = range(3 * len(SAMPLE_IDS))
-"""Enough views to tell the shipped order from one that departs from it only in a later rotation."""
+"""Three rotations, so that an order is noticed even if it differs only after the first one."""
 
 
 def rule_in_force(
     factory: Callable[[Environment], Any], declared: LeaderRule, shipped: LeaderRule, tuning: Any
 ) -> LeaderRule:
-    """``shipped`` if the factory's replicas keep that order, and ``declared`` otherwise."""
+    """Return the rule that the checks should use. That is ``shipped``, the built-in protocol's
+    rule, if replicas from ``factory`` follow it, and otherwise the ``declared`` one. ``tuning``
+    builds the protocol's default options."""
     try:
         is_unchanged = _leads_as(shipped, factory, tuning)
-    except Exception:  # A user's replica may need more than the sample gives, or have no core.
-        is_unchanged = declared is rotating  # the default, so nothing was declared
+    except Exception:  # a user's replica may not work in the minimal sample environment
+        is_unchanged = declared is rotating  # ``rotating`` is the field's default
     return shipped if is_unchanged else declared
 
 
@@ -54,6 +55,7 @@ def _leads_as(rule: LeaderRule, factory: Callable[[Environment], Any], tuning: A
         tuning=tuning and tuning(),
     )
     core = factory(environment).core
+    # ``last`` is the previous block's proposer, on which QBFT's leader depends.
     for view, last in product(SAMPLE_VIEWS, ("", *SAMPLE_IDS)):
         core.view, core.last = view, last
         if core.leader != rule(committee, view, last):

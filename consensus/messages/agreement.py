@@ -1,7 +1,8 @@
 """PBFT's own messages: normal case and view change.
 
 The letters are those of Castro and Liskov's paper and of ``consensus/pbft/README.md``, which also
-has the numbered rules. In every message, ``body`` returns the fields that the signature covers.
+has the numbered rules. In every message, ``body`` returns the fields that the signature covers, and
+``uncovered`` describes any content outside them, which a relay could have added.
 """
 
 from __future__ import annotations

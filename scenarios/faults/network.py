@@ -1,7 +1,8 @@
 """Faults of the network: links are cut, degraded or delayed, or single messages are affected.
 
 Each class is one ``kind`` of a scenario's ``[[faults]]``. ``scenarios.faults.base`` explains the
-class variables, and ``primitives()`` returns the basic actions that the simulator carries out.
+class variables, and ``primitives()`` returns the basic actions that the simulator carries out. A
+fault is *steady* if the simulator may skip idle time while it is active.
 """
 
 from __future__ import annotations
@@ -239,6 +240,8 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
         return self.STEADY and not (self.hold or self.hold_until or draws_for_all)
 
     def meant_for(self, protocol: Declaration) -> Mangle:
+        """Translate the message types into the names that ``protocol`` uses for them."""
+
         def translated(types: Ends) -> Ends:
             own_types = tuple(map(protocol.own_type, several(types)))
             return types if own_types == several(types) else own_types

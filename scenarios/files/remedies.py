@@ -1,7 +1,8 @@
 """Adds a *remedy*, a sentence on what the user can do, to each error in a data file.
 
-The readers convert their rows through ``converted``, which reports all unreadable rows at once and
-suggests the option that skips them.
+Data files are the CSV files and workbooks that a scenario imports. Their readers convert rows
+through ``converted``, which reports all unreadable rows at once and suggests an import option that
+skips them. ``Remedy.STATED`` marks an error whose message has a remedy already.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ from scenarios.support.short_lists import listed
 T = TypeVar("T")
 
 MAX_SKIPPED: Final = 10
-"""Up to this many unreadable rows, the option ``skip`` is suggested; above, ``unreadable``."""
+"""The most rows for which the option ``skip``, a list of line numbers, is suggested. For more rows,
+``unreadable = "skip"`` is suggested, which skips all bad rows."""
 
 
 def explained(error: FileError, options: FileTable) -> str:
@@ -39,7 +41,8 @@ def explained(error: FileError, options: FileTable) -> str:
 
 
 def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) -> OptionNeeded:
-    """Extend ``error`` with a suggested option that skips the rows on ``lines``."""
+    """Extend ``error`` with an option that skips the rows on ``lines``: by their line numbers if
+    ``by_line``, and otherwise as unreadable."""
     text = error.message + (" Otherwise, " if error.message.endswith("?") else "; ")
     if len(lines) == 1:
         text += "correct the row or, to leave it out"
@@ -77,8 +80,8 @@ def converted(
     for record in table.records if records is None else records:
         is_hidden = record.line in summary.hidden_lines
         before = None
-        # Converting a row adds to the summary's totals. With a copy, that can be undone for a
-        # skipped row, and the share of a hidden row can be told.
+        # Converting a row adds its amounts to the summary's totals. Save them first, in order to
+        # undo a skipped row, and to total the rows that the workbook hides separately.
         if options.unreadable or is_hidden:
             before = dict(summary.totals), dict(summary.rounded)
         try:
@@ -104,5 +107,5 @@ def converted(
         summary.rows = len(readable)
         text = f"rows skipped as unreadable: {len(lines):,} (line {listed(lines)})"
         summary.note(f"{text}; the first: {first.message}")
-    doubt_dates(table, summary)
+    doubt_dates(table, summary)  # may warn that dates were misread
     return values, replace(table, records=tuple(readable))

@@ -1,9 +1,13 @@
-"""Builds the co-signed VALIDATOR_UPDATE transactions of reconfiguration faults.
+"""Builds the VALIDATOR_UPDATE transactions for faults that change the validator set.
 
-Additions, removals and key rotations are planned before the run. *Proactive recovery*, which
-restarts validators in turn with new keys, is decided during the run. Its transactions come from a
-validator whose party sends nothing else (the *secretary*), so that planned requests keep their
-sequence numbers.
+One validator proposes each update, and others co-sign it. Additions, removals and key rotations are
+planned before the run, with a ``register`` that tracks the expected members after each change.
+
+*Proactive recovery* restarts the validators in turn with new keys, and builds its updates during
+the run. Planned requests already have their sequence numbers, so an extra request from the same
+party would clash with them. These updates therefore come from a validator that sends nothing else,
+the
+*secretary*.
 """
 
 from __future__ import annotations
@@ -31,10 +35,10 @@ def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
     register, changes = register_for_faults(scenario)
     for change in changes:
         if isinstance(change.body, ValidatorUpdate) and change.fault is not None:
-            about, members = change.body.validator, register.members
-            body = register.seat_change(change.body.change, about, keys)
-            proposer = change.sender or register.proposer(about)
-            cosigners = (member for member in members if member not in (proposer, about))
+            target, members = change.body.validator, register.members
+            body = register.seat_change(change.body.change, target, keys)
+            proposer = change.sender or register.proposer(target)
+            cosigners = (member for member in members if member not in (proposer, target))
             intended = Submission.of(change.at_us, proposer, body, *cosigners)
             signed = as_signed(scenario, intended.for_fault(change.fault), members)
             yield signed
@@ -44,24 +48,28 @@ def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
 
 
 def later_terms(scenario: Scenario) -> Counter[NodeId]:
-    """Count how often each node rejoins the validator set, up to the last time that a fault orders
-    it. The node starts with a spare key for each. For a later return, the action ``admit`` supplies
-    the key."""
+    """Count the spare keys that each node needs at the start of the run.
+
+    A node needs a new key each time that it rejoins the validator set. The count covers its returns
+    up to the last one that a fault causes. Any later return comes from the scenario's action
+    ``admit``, which brings its own key.
+    """
     register, changes = register_for_faults(scenario)
     returns: Counter[NodeId] = Counter()
-    terms: Counter[NodeId] = Counter()
+    spare_keys: Counter[NodeId] = Counter()
     for change in changes:
         match change.body:
             case ValidatorUpdate(change="add", validator=node) if register.keys_used[node]:
                 returns[node] += 1
                 if change.fault is not None:
-                    terms[node] = returns[node]
+                    spare_keys[node] = returns[node]
         register.enter(change.body)
-    return terms
+    return spare_keys
 
 
 class Council:
-    """Builds proactive recovery's key rotations: ``secretary`` proposes, other members co-sign."""
+    """A callback that builds the key rotations of proactive recovery. The validator ``secretary``
+    proposes each through the node ``client``, and all other validators co-sign."""
 
     def __init__(self, secretary: str, client: NodeId) -> None:
         self._secretary: Final = secretary
@@ -77,8 +85,8 @@ class Council:
 
 
 def council_secretary(scenario: Scenario, plan: Iterable[Submission]) -> str:
-    """The proposer of proactive key rotations: the first validator whose party neither submits nor
-    attacks. Empty if there is none, or no proactive recovery."""
+    """Choose the secretary: the first validator that has no planned transaction and no faulty
+    client. Return "" if there is no such validator, or the scenario has no proactive recovery."""
     if not any(isinstance(fault, ProactiveRecovery) for fault in scenario.faults):
         return ""
     idle = {seat.id: None for seat in seats(scenario)}

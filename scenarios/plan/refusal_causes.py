@@ -3,9 +3,13 @@
 A fault may delay a payment, so that a later one is refused for lack of money. The run can send the
 refused step again once the delayed one has succeeded.
 
-A step *provides* some keys, and a refusal *lacks* some. If they have a key in common, the step may
-remove the reason for the refusal: it brings the money that was lacking, it concerns the same deal,
-party, series, offer or auction, or it is the kind of step that the refusal's code asks for.
+The match is made by keys. ``provided`` lists what a step changes, and ``lacked`` lists what a
+refused step was missing. If the lists share a key, the first step may help the second. For example,
+a transfer to account A provides ("account", "A"), and a payment from A that found no funds lacks
+that key.
+
+A step's ``place`` has its ``subjects``: the accounts and the *deal* (trade, payment or bid) that it
+concerns. Administrative steps, such as a licence or a freeze, have none.
 """
 
 from __future__ import annotations
@@ -23,16 +27,17 @@ from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 
 Key = tuple[str, str]
-"""One of ("account", its id), ("deal", its name), ("name", any id in an administrative step, such
-as a licence or a freeze) and ("type", a transaction type)."""
+"""One of ("account", its id), ("deal", its name), ("name", any id that an administrative step
+mentions) and ("type", a transaction type)."""
 
 UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
 OVER_LIMIT: Final = tuple(limit.code for limit in LIMITS.values())
-"""The receipt codes of a step that a limit on holders forbade."""
+"""The receipt codes of a step that broke a limit on who may hold a security, or how much."""
 VAULT_STATEMENTS: Final = ("VAULT_ATTEST", "VAULT_REPORT")
 """The transactions in which a vault states its stock."""
 REMEDIES: Final = {
+    # The types that pay what is owed: coupons, redemptions and settlements.
     **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
     **dict.fromkeys(OVER_LIMIT, ("SERIES_RESTRICT",)),
     codes.E_BACKING: (*VAULT_STATEMENTS, "ASSET_REGISTER"),
@@ -83,9 +88,8 @@ def names_of(step: Submission, place: Place | None) -> list[str]:
 
 def deal_of(place: Place | None) -> list[Key]:
     """The lookup key of the trade, payment or bid that a step belongs to, if any."""
-    return (
-        [("deal", place.subjects.deal)] if place and place.subjects and place.subjects.deal else []
-    )
+    deal = place.subjects.deal if place and place.subjects else ""
+    return [("deal", deal)] if deal else []
 
 
 def may_be_repeated(step: Submission, code: str) -> bool:

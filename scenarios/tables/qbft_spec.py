@@ -93,8 +93,11 @@ def usual_spelling(protocol: str) -> str:
 
 
 def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
-    """Replace the preset in a raw scenario by the settings that it stands for. Invalid values stay
-    where they are, for the conversion to report. The protocol gets its usual spelling."""
+    """Replace ``protocol = "besu"`` in a parsed TOML document by QBFT with Besu's settings.
+
+    Changes ``document`` in place, and yields an error for each conflicting setting. Values of the
+    wrong type are left for the later validation to report. Also applies ``usual_spelling``.
+    """
     consensus = document.get("consensus")
     if not isinstance(consensus, dict):
         return
@@ -123,12 +126,13 @@ def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
     if not isinstance(rules, dict):
         return
     consensus.pop(PRESET, None)
-    origins: dict[str, str] = {}
+    origins: dict[str, str] = {}  # setting -> the Besu parameter that has set it
     for parameter, path in BESU_PARAMETERS.items():
         seconds = getattr(besu, parameter)
         if seconds is None:
             continue
-        table, name = rules if ".qbft." in path else consensus, path.rpartition(".")[2]
+        table = rules if ".qbft." in path else consensus
+        name = path.rpartition(".")[2]
         if name in table and not _equals_seconds(table[name], seconds):
             yield ScenarioError(
                 origins.get(path, path),

@@ -1,9 +1,12 @@
-"""Defines ``VerbKind``, which declares a verb, and the arguments of its expansion.
+"""Defines ``VerbKind``, the declaration of one kind of action that a scenario can contain.
 
-A *verb* is one action in a scenario, such as ``{ pay = "10 USD", from = "a", to = "b" }``, which
-the planner *expands* into transactions. Each module in ``scenarios.verbs.kinds`` declares one. The
-*prompt* is the input line at which users type verbs into a running network. A verb's *reference* is
-its idempotency key, and a *repetition* is a later verb with the same key.
+Such an action is called a *verb*, as in ``{ pay = "10 USD", from = "a", to = "b" }``. The planner
+*expands* it into ledger transactions. Each module in ``scenarios.verbs.kinds`` declares one kind.
+Users can also type verbs into a running network, at the *prompt*.
+
+A verb's *reference* is its idempotency key, and a *repetition* is a later verb with the same key.
+The ledger's *rules* have numbered versions, and later versions add types of transaction. A *series*
+is one issue of a security.
 """
 
 from __future__ import annotations
@@ -30,8 +33,8 @@ Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR
 """The kind of a verb's argument, as the prompt's help names it. ``PARTY`` includes accounts."""
 
 _RESOLVED_FIELDS: Final = ("from_", "to", "for_", "pay_from", "proceeds_to", "by", "reference")
-"""The fields that are not compared literally between a verb and its repetition: those that have
-several spellings, and those that identify the earlier verb."""
+"""The fields whose text may differ between a verb and its repetition. Parties and accounts can be
+spelled in several ways, and ``by`` and ``reference`` serve to find the earlier verb."""
 
 
 class Planning(NamedTuple):
@@ -54,7 +57,7 @@ class Request(NamedTuple):
 
 
 class Sent(NamedTuple):
-    """A transaction whose access rule decides who may use a verb."""
+    """A type of transaction that a verb sends. Only parties that may send it can use the verb."""
 
     body: type[tx.Body]
     case: str = ""
@@ -80,17 +83,18 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     """The words after the verb in the prompt's example, in which ``{amount}``, ``{goods}``,
     ``{stock}``, ``{payer}`` and ``{payee}`` are filled in. Empty if the verb has no example."""
     transactions: tuple[Sent, ...]
-    """The transactions from which the manual derives who may use the verb. A scenario with the verb
-    starts under a version of the ledger's rules that has them all."""
+    """The types of transaction that the verb sends. They determine who the manual says may use the
+    verb, and which version of the ledger's rules a scenario with the verb needs."""
     owner: Callable[[Planning, Verb], str]
     """Finds the party in whose name the verb acts, and to which its reference belongs."""
     parts: Callable[[Planning, Request], list[Part]]
     """Expands the verb into its transactions, or raises ``VerbError``."""
     is_governance: bool = False
-    """Whether it changes parties, custodians, licences or seats."""
+    """Whether the verb changes parties, custodians, licences or the validator set."""
     settlements: tuple[str, ...] = ()
-    """The kinds of settlement, such as "transfer", that a summary calls by ``noun`` if only verbs
-    made them. At most one verb lists each kind, so a variant of ``pay`` lists none."""
+    """The kinds of settlement that the verb produces, such as "transfer". If all settlements of
+    such a kind came from verbs, the run's summary labels them with ``noun``, such as "payment".
+    Only one verb may list each kind."""
     as_placeholder: str = ""
     """The placeholder for the value of ``as`` in the prompt's help, such as "ROLE"."""
     changes: Literal["", "limits", "trading", "stock"] = ""
@@ -119,13 +123,14 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def may_upgrade(self) -> bool:
-        """Whether the verb first upgrades the rules, if it is added to an older running chain."""
+        """Whether a running chain may be too old for the verb, which then upgrades its rules
+        first."""
         return self.oldest_rules > RULES_V1
 
     @property
     def restrains_series(self) -> bool:
-        """Whether the verb is an order or a report on the series that it names, and so keeps its
-        place among the verbs that move that series."""
+        """Whether the verb can affect which transfers of its series are allowed, as a trading halt
+        does. The planner must not reorder such a verb with those transfers."""
         if self.changes:
             return True
         return self.subject == "SERIES" and any(sent.body.RESTRAINT for sent in self.transactions)
@@ -137,12 +142,13 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_payment(self) -> bool:
-        """Whether the verb is a single transfer. Only the payer acts, and the ledger itself
-        compares the transfer with an earlier one that has its reference."""
+        """Whether the verb consists of a single transfer. The ledger itself detects a repetition of
+        such a verb, by the transfer's reference."""
         return [tx.TYPES[sent.body] in tx.TRANSFERS for sent in self.transactions] == [True]
 
     def oldest_rules_for(self, verb: Verb) -> int:
-        """``oldest_rules``, or the later version that a limit on holders in ``verb`` needs."""
+        """The first rules version that supports both this kind and the limits that ``verb``
+        sets."""
         return max([self.oldest_rules, *(LIMITS_BY_NAME[name].since for name in verb.limits)])
 
     def check_fields(self, verb: Verb) -> None:
@@ -166,11 +172,11 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def giver(planning: Planning, verb: Verb) -> str:
-    """The party that gives the amount in ``from``. It serves as ``VerbKind.owner``."""
+    """Return the party that owns the account in ``from``. Used as a ``VerbKind.owner``."""
     return planning.names.owner(str(verb.from_), "from")
 
 
 def stated_actor(planning: Planning, verb: Verb) -> str:
-    """The party in ``by``, or "". It serves as ``VerbKind.owner`` for governance verbs, which have
-    no reference and so need no owner."""
+    """Return the party in ``by``, or "". Used as the ``VerbKind.owner`` of governance verbs. They
+    have no reference, so an empty owner does no harm."""
     return verb.by or ""

@@ -1,11 +1,12 @@
-"""Reads the statements of accounts, and the holders of assets, from a stored chain.
+"""Builds the account statements and lists of holders that ``chainsim show`` prints for a chain.
 
 An asset is a currency or a *series* (a bond or a commodity token). A balance is split into
-*partitions*, such as free and reserved. ``source.state`` is the ledger's final state; a folder may
-lack it, and then details such as licences and custody are left out.
+*partitions*, such as free and reserved. ``source.state`` is the ledger's final state. It may not
+have been stored, and then details such as licences and custody are left out.
 
-Running balances and supplies start from the genesis, and closing balances are the stored ones. So
-they are derived independently, and a note says if they differ.
+A statement's running balance is computed from the genesis and the blocks, whereas its closing
+balance is read from the stored table. If they differ, the result gets a warning note. An asset's
+supply is cross-checked in the same way.
 """
 
 from __future__ import annotations
@@ -63,8 +64,8 @@ class Holdings:
         source = self._source
         balances = Counter(opening_balances(source.genesis))
         if source.missing_blocks or not source.origin:
-            # Work back from the final balances. The genesis of a chain from an earlier release
-            # (without ``origin``) is only rebuilt from its scenario, and may differ.
+            # Blocks are missing, or an old release stored no genesis (``origin``). So derive the
+            # opening balances by undoing all stored postings, starting from the final balances.
             balances = Counter(lookup.balances(source.database))
             for row in lookup.postings(source.database):
                 balances[row.account, row.asset, row.partition] -= row.delta
@@ -95,6 +96,8 @@ class Holdings:
                 f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
             )
         custody = self._custody(name) if is_party else None
+        # The investor's holdings that have a holding period, with the day on which each may be
+        # sold.
         sellable = sellable_of(source.state, owner, source.amount) if source.state and owner else ()
         return Account(
             (*notes, *self._restrictions.of(owner or name, accounts)),
@@ -140,14 +143,16 @@ class Holdings:
         return party.licence if party and party.role == "vasp" else None
 
     def asset(self, name: str) -> Asset:
-        """The supply and the holders of an asset, with a series' terms in force."""
+        """The supply and the holders of an asset. For a series, also its current terms and limits,
+        and for a commodity token, the reserves that back it."""
         source, asset = self._source, self.holders(name)
         # A currency has no series, and so no terms.
         if (series := source.assets[name]) is None:
             return asset
         state, quantity = source.state, partial(source.amount, asset=name)
-        # ``metal`` names the commodity of a token, and is empty for a bond. A vault attests how
-        # much of the commodity it has; the ledger refuses a figure below the supply.
+        # ``metal`` names the commodity of a token, and is empty for a bond. A vault reports
+        # (attests) its stock of the commodity. The ledger refuses a report that is below the
+        # tokens' supply.
         if series.metal:
             refused = refused_backing(stored_statements(source.database), name, quantity)
             asset = replace(asset, refused_backing=refused)
@@ -169,7 +174,7 @@ class Holdings:
         return replace(asset, notes=notes, terms=self._terms(series))
 
     def holders(self, name: str) -> Asset:
-        """Like ``asset``, but without the terms, which need the state."""
+        """The supply and the holders of an asset. Unlike ``asset``, this doesn't read the state."""
         source = self._source
         holders = self._holdings(lookup.balances(source.database, asset=name))
         holders.sort(key=lambda holding: -holding.balance.minor)
@@ -190,10 +195,10 @@ class Holdings:
             terms["terms"] = terms.get("terms", {}) | msgspec.to_builtins(conventions(series))
         if state:
             return terms
-        # The first auction of a sukuk (an Islamic bond) sets its coupon, in 0.0001 % a year.
+        # The first auction of a sukuk (an Islamic bond) sets its coupon, so look for that receipt.
         for receipt in lookup.accepted(self._source.database, ["AUCTION_ALLOT"]):
-            is_own = self._source.subjects.asset_of(receipt.body) == series.id
-            if is_own and "coupon_e4" in receipt.data:
+            is_of_series = self._source.subjects.asset_of(receipt.body) == series.id
+            if is_of_series and "coupon_e4" in receipt.data:
                 terms["coupon_e4"] = int(receipt.data["coupon_e4"])
         return terms
 

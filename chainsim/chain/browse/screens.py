@@ -3,7 +3,8 @@
 The terminal, notebooks and the report all show these screens. ``limit`` is the maximum number of
 rows in a table, and ``cut`` returns the rows to show and the number omitted. ``facts`` makes a
 table of (label, value) pairs, without the empty values. A column whose name begins with ">" is
-right-aligned, and a ``Link`` names another screen.
+right-aligned, and a ``Link`` names another screen. A transaction's *life* is its timeline: its own
+progress from due to final, and the faults and view changes during that time.
 """
 
 from __future__ import annotations
@@ -146,20 +147,20 @@ def _waited(value: values.Transaction) -> str:
     text = f"{seconds(value.wait_us)} {'for its' if is_final else 'without a'} result"
     if value.waits_us:
         longest_part = max(value.waits_us, key=value.waits_us.__getitem__)
-        # If the run saw no proposal, it counts the time in the pool as that of consensus.
+        # Without a recorded proposal, the wait in the mempool ("pool") is included in "consensus".
         is_joint = longest_part == "consensus" and "pool" not in value.waits_us
         cause = "to be proposed and agreed on" if is_joint else WAITS[longest_part]
-        if longest_part == "held" and value.held:
+        if longest_part == "held" and value.held:  # ``held`` says why it wasn't sent sooner
             cause = value.held
         text += f", of which {seconds(value.waits_us[longest_part])} {cause}"
     return text
 
 
 def _life(value: values.Transaction, source: Source, limit: int | None) -> Section:
-    """The table of a transaction's timeline, which is called its life."""
-    # A long outage has many faults and view changes; the transaction's own steps always stay.
+    """The table of a transaction's timeline."""
+    # A long outage adds many faults and view changes, so ``limit`` applies only to those. Events of
+    # these kinds, and those that link to a block or a receipt (``see``), are always shown.
     own_kinds = ("due", "sent", "proposed", "final")
-    # Events that link to a block or a receipt (``see``) are the transaction's own too.
     others = [event for event in value.life if not event.see and event.kind not in own_kinds]
     omitted = set(others) - set(others[:limit])
     rows: list[TableRow] = []
@@ -275,7 +276,7 @@ def _holder_rules(series: str, rules: dict[str, Any], source: Source) -> Iterato
     """Yields (label, value) for the rules on who may hold and transfer a series."""
     text = source.subjects.units.text
     yield "countries", ", ".join(rules["countries"])
-    # A topic is a claim that a holder must have, such as "accredited".
+    # A topic is an attested property that a holder must have, such as "accredited".
     yield "holders need", ", ".join(rules["topics"])
     if limit := rules["max_balance"]:
         yield "holding limit", f"{text(limit, series)} for each holder"

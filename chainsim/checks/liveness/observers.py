@@ -4,11 +4,14 @@ A *light observer* is a node that neither votes nor executes blocks. It queries 
 proofs of the newest stable checkpoint, and of the balances and receipts of the accounts that it
 watches. Its deadline counts from the first checkpoint that it has not verified:
 
-    the validators' progress bound + number of queries * longest time of one query
+    progress bound + number of queries * longest time of one query
 
-An observer waits one status interval (the period of the STATUS heartbeat) for an answer, however
-slow the network is. So it is judged only while a round trip takes less than that, and it is
-connected to a *live quorum*: a quorum of honest, running validators that no fault impairs.
+The *progress bound* is the time that the liveness check allows validators for making progress.
+
+An observer gives up on a query after one status interval (the period of the STATUS heartbeat). So
+it is judged only while a round trip takes less than that, and while it is connected to a *live
+quorum*: a quorum of honest, running validators that no fault impairs. ``Conditions.step_us`` is the
+time to send and process one message.
 """
 
 from __future__ import annotations
@@ -47,7 +50,7 @@ class _Checkpoint(NamedTuple):
 
 
 class _Lag(NamedTuple):
-    """A period in which an observer at ``height`` could have verified ``checkpoint``."""
+    """A period in which an observer stayed at ``height``, although ``checkpoint`` was stable."""
 
     height: Sequence
     checkpoint: Sequence
@@ -135,7 +138,8 @@ class ObserverProgress(Rules):
             self._awaited[node, checkpoint] = _AwaitedBalances(now_us, accounts)
 
     def _could_fetch_balances(self, node: NodeId, checkpoint: Sequence) -> bool:
-        """Whether nothing could have kept an observer from fetching balances at ``checkpoint``."""
+        """Whether the observer had ideal conditions for fetching balances at ``checkpoint``: a live
+        quorum was reachable without any loss ever since that block was decided."""
         cluster = self._cluster
         if not self._context.lossless or checkpoint not in cluster.block_us:
             return False
@@ -234,8 +238,9 @@ class ObserverProgress(Rules):
         now_us = end.at_us
         for (node, height), (at_us, missing) in self._awaited.items():
             # An interruption may have come between an observer's last checkpoint and its balances.
-            may_follow = end.interrupted and self._verified.get(node) == (height, at_us)
-            if missing and not may_follow:
+            # If the user interrupted the run, the newest checkpoint's balances may be on their way.
+            was_cut_short = end.interrupted and self._verified.get(node) == (height, at_us)
+            if missing and not was_cut_short:
                 what = (
                     f"verified no balance of {names(sorted(missing))}, though no fault prevented it"
                 )

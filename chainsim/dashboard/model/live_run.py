@@ -5,8 +5,10 @@ the scenario, of which ``Recording`` keeps the parts. A live fault starts at the
 before any other event of that time, so its time and index determine its effect.
 
 Rewinding starts a new *execution*: the scenario runs again from the start, with all that was added.
-A change is made *in place* if the current execution can take it up without that. Either way,
-``scenario`` always reproduces the run's digest (the hash of its events).
+A change is made *in place* if it can be added to the current execution, and otherwise needs a new
+one. Either way, running ``scenario`` afresh gives exactly the same events.
+
+The simulation advances in *slices* of a few milliseconds, so that the screen stays responsive.
 """
 
 from __future__ import annotations
@@ -71,8 +73,8 @@ class LiveRun:
 
     ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
     ``legacy`` selects the behaviour of an earlier release, for a replay. ``is_lengthened`` says
-    that the duration is only an upper limit for watching. ``cut_us`` interrupts the run at that
-    time, for the replay of an interrupted one.
+    that the duration was raised so that the user can keep watching. ``cut_us`` interrupts the run
+    at that time, for the replay of an interrupted one.
 
     A caller that uses ``gc_disabled`` must create the run inside that block. Otherwise
     ``gc.freeze`` covers the objects of the first execution, and no rewind frees them.
@@ -95,7 +97,8 @@ class LiveRun:
         self._undo: Final[list[tuple[str, Scenario, list[Fault], list[Verb]]]] = []
         """The name of each change, with the recording's base, faults and verbs before it."""
         self.receipt_blocks: Final[dict[int, BlockRow]] = {}
-        """By height, the blocks that decided typed verbs; the model keeps only recent ones."""
+        """By height, the blocks with the results of the user's verbs. ``model`` drops old
+        blocks."""
         self._ended_us = 0
         self._is_lengthened: Final = is_lengthened
         self._cut_us: Final = cut_us
@@ -105,7 +108,7 @@ class LiveRun:
         self.given: Final = scenario.faults
         """The faults of the original scenario, which precede the live ones."""
         self._make_recorder: Final = make_recorder
-        self._rate_us = 20_000
+        self._slice_us = 20_000
         """Estimated virtual time that can be simulated in one slice of wall time."""
         self.stop_when: Condition | None = None
         self.goal: Goal | None = None
@@ -136,7 +139,7 @@ class LiveRun:
 
     @property
     def saved_end_us(self) -> int | None:
-        """The time at which a saved scenario ends; None if it has the whole run."""
+        """Where to cut off the scenario if it is saved now; None to keep its full duration."""
         return self._reached_us if self._is_lengthened and not self.over else None
 
     @property
@@ -184,9 +187,9 @@ class LiveRun:
             start_ns = wall_clock.now_ns()
             if start_ns >= deadline_ns or world.now_us >= until_us:
                 break
-            slice_us = min(self._rate_us + self._idle_us(), until_us - world.now_us)
+            slice_us = min(self._slice_us + self._idle_us(), until_us - world.now_us)
             world.run(world.now_us + slice_us, stop=self._stop)
-            self._after(wall_clock.now_ns() - start_ns, slice_us)
+            self._end_slice(wall_clock.now_ns() - start_ns, slice_us)
 
     def _idle_us(self) -> int:
         """The virtual time from now to the next event, if idle time is being skipped; else 0."""
@@ -216,16 +219,16 @@ class LiveRun:
             event = first if world.step() else None
         else:
             world.run(self._last_us, stop=self._stop)
-        self._after(0, 0)
+        self._end_slice(0, 0)
         return event
 
-    def _after(self, took_ns: int, slice_us: int) -> None:
+    def _end_slice(self, took_ns: int, slice_us: int) -> None:
         """Adapts the size of the next slice, and concludes the run if it has reached its end."""
         # Aim at `SLICE_NS` per slice, but shrink at most to a quarter, and grow at most to double.
-        if slice_us == self._rate_us or took_ns > SLICE_NS:
-            wanted_us = self._rate_us * SLICE_NS // max(1, took_ns)
-            damped_us = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
-            self._rate_us = min(max(damped_us, MIN_SLICE_US), MAX_SLICE_US)
+        if slice_us == self._slice_us or took_ns > SLICE_NS:
+            wanted_us = self._slice_us * SLICE_NS // max(1, took_ns)
+            damped_us = min(max(wanted_us, self._slice_us // 4), self._slice_us * 2)
+            self._slice_us = min(max(damped_us, MIN_SLICE_US), MAX_SLICE_US)
         world = self.simulation.world
         if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
             self.model.info = run_info(self.simulation, len(self.given))
@@ -239,7 +242,7 @@ class LiveRun:
             self.goal = None
 
     def _stop(self) -> bool:
-        """Whether the run has no work left and may end; polled every 50 ms of virtual time."""
+        """Whether the run has no work left (is *settled*); polled every 50 ms of virtual time."""
         self._settled = self.simulation.may_stop()
         return self._settled
 
@@ -258,12 +261,12 @@ class LiveRun:
             self.advance(near_us, deadline_ns)
             if self.now_us < near_us and self.result is None and self.halted_by is None:
                 return False
-            while self.result is None and self._before(goal):
+            while self.result is None and self._is_before(goal):
                 self._step()
         self.goal = None
         return True
 
-    def _before(self, goal: Goal) -> bool:
+    def _is_before(self, goal: Goal) -> bool:
         return goal.events is not None and self.simulation.world.events < goal.events
 
     def go_to(self, at_us: int) -> None:
@@ -280,12 +283,13 @@ class LiveRun:
         """Adds a fault that begins in the future."""
         self._remember(fault.kind)
         self.recording.faults.append(fault)
-        # A trigger counts events from the start of the run, and a late start begins there.
+        # Two kinds of fault depend on the past, and so need a new execution. One with a trigger
+        # (``when``) counts events from time 0. One with ``ENDS_THEN`` is in force from time 0.
         reaches_back = fault.when or fault.ENDS_THEN
         is_in_place = self.simulation.can_add(fault) and not (reaches_back or self.over)
         if is_in_place:
             self.simulation.world.add_faults((fault,))
-        # A new client changes the run's events from the start.
+        # A fault that needs its own client changes the run's events from the start.
         may_add_client = isinstance(fault, ClientFault) or fault.kind in LASTING
         self._apply(is_in_place, keeps_past=not (reaches_back or may_add_client))
 
@@ -300,7 +304,7 @@ class LiveRun:
         self._apply(is_in_place, keeps_past=True)
 
     def send(self, verb: Verb) -> None:
-        """Begins a valid verb from ``Recording.as_added``, at the next free microsecond."""
+        """Starts a verb, which the caller has validated, at the next microsecond without one."""
         self._remember(str(verb))
         verbs, at_us = self.recording.verbs, self.next_us
         while any(other.at == at_us for other in verbs):
@@ -353,7 +357,9 @@ class LiveRun:
         return name
 
     def _apply(self, is_in_place: bool, *, keeps_past: bool) -> None:
-        """Completes a change. ``keeps_past`` says whether the events so far stay the same."""
+        """Puts a recorded change into effect, by a new execution unless it was made in place.
+        ``keeps_past`` says that the events so far stay the same, so the new execution can stop at
+        exactly the present event."""
         if self.over:
             longer, base = self.continued(), self.recording.base
             self.recording.base = msgspec.structs.replace(
@@ -406,7 +412,7 @@ class LiveRun:
         # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
         self.simulation.world.run(0, stop=self._stop)
         if self.executions > 1 and not gc.isenabled():
-            # Earlier executions have cycles. What ``gc_disabled`` has frozen is not scanned.
+            # Free the previous execution, which has reference cycles.
             gc.collect()
 
     def _follow(self) -> None:
@@ -423,9 +429,9 @@ class LiveRun:
 
     def _watch(self, record: Record) -> None:
         """Halts the run if a record matches ``stop_when``, except during a rewind."""
-        wanted = self.stop_when
-        if wanted is None or self.halted_by is not None or (self.goal and self.goal.back):
+        condition = self.stop_when
+        if condition is None or self.halted_by is not None or (self.goal and self.goal.back):
             return
-        if wanted(record):
+        if condition(record):
             self.halted_by = record
             self.simulation.world.scheduler.halt(record.at_us)

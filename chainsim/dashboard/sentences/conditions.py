@@ -1,8 +1,11 @@
 """Names the state of a validator in plain words, such as "cut off" or "clock 2 s ahead".
 
-The dashboard uses them in a validator's row, in the *bands* (labelled strips) of its timeline, and
-in the sentence on the cause of trouble. A ``Mark`` is a state with its details, and a *deed* is
-what a Byzantine validator has actually done.
+The dashboard uses these names in a validator's row, on the coloured strips of its timeline, and in
+the sentence on the cause of trouble. Most have a shorter form for narrow spaces.
+
+A ``Mark`` describes a validator at one moment: its ``state``, the index of the ``fault`` that
+causes it, and ``why`` it can't vote, if so. A *deed* is what a Byzantine validator has actually
+done.
 """
 
 from __future__ import annotations
@@ -45,8 +48,7 @@ ABSENCES: Final[dict[Inability, Names]] = {
     Inability.ALONE: ("waits alone for a new leader", "waits alone"),
     Inability.SILENT: ("Byzantine: silent", "silent"),
 }
-"""Short names for the reasons why a validator can't vote, where ``Inability.words`` is too long
-or unsuitable for a band."""
+"""Short names for the reasons why a validator can't vote. Other reasons use ``Inability.words``."""
 KINDS: Final[dict[str, Names]] = {
     "diverge": ("diverged",),
     "clog": ("messages held back", "held back"),
@@ -70,12 +72,12 @@ ACTS: Final[dict[Act, str]] = {
 
 
 def names_of_mark(scene: Scene, node: NodeId, mark: Mark) -> Names:
-    """The names of a validator's state; none if it simply takes part."""
+    """The names of a validator's state; empty if it is working normally."""
     if mark.why:
         return ABSENCES.get(mark.why, (mark.why.words,))
-    if mark.state is LaneState.SIDE:
+    if mark.state is LaneState.SIDE:  # on one side of a network partition
         return f"split: side of {mark.size}", f"side of {mark.size}"
-    if mark.state is LaneState.BRANCH:
+    if mark.state is LaneState.BRANCH:  # on one branch of a fork
         assert scene.fork is not None
         letter = scene.fork.branches[mark.side].name
         return f"on branch {letter}", f"branch {letter}", letter
@@ -93,8 +95,8 @@ def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
     for deeds in scene.probe.deeds.get(index, ()):
         if deeds.node != id_ or not deeds.counts:
             continue
-        # `DEED` is the behaviour's own phrase. A behaviour that alters or drops messages is
-        # described by its counted acts instead, unless it attacks as the leader.
+        # Each Byzantine behaviour has a fixed phrase, ``DEED``. For one that alters or drops
+        # messages, list what it really did instead, unless it attacks as the leader.
         if deeds.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
             return traits.DEED
         if deeds.attacked:
@@ -132,7 +134,7 @@ def impairment(fault: Fault) -> Names:
 
 
 def state_words(scene: Scene, node: NodeId, mark: Mark) -> str:
-    """The words for a validator's trouble that can follow "is"."""
+    """Describes a validator's trouble so that it completes the sentence "The leader is …"."""
     if mark.state is LaneState.CHEATS:
         return "Byzantine and silent" if mark.why else "Byzantine"
     if mark.state is LaneState.SIDE or mark.why is Inability.SPLIT:

@@ -1,8 +1,9 @@
 """The dashboard's sentences on consensus: who leads, what the next block waits for, who attacks.
 
 Each function reads a ``Scene``, the data of one frame. A *ballot* is the voting on one block in one
-view, and a *version* is one proposed content of that block. ``info.say`` fills in a template, and
-replaces PBFT's terms by those of the run's protocol.
+view. Its *steps* are the protocol's phases: the proposal, then each vote. A *version* is one
+proposed content of the block, so an equivocating leader makes several. ``info.say`` fills in a
+template, and replaces PBFT's terms by those of the run's protocol.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ from consensus.types import NodeId
 LIST_CELLS: Final = 30
 """The width to which a long list of validators is shortened."""
 CENSOR_CELLS: Final = 70
-"""The width up to which all censors of a request are named."""
+"""The width up to which all censors of a request are named; a longer list is shortened."""
 
 
 def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
-    """Lists validators by name, and counts those of a long list that don't fit."""
+    """Lists validators by name. A long list ends with the number of those that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
     return listed(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
 
@@ -46,7 +47,7 @@ def time_words(scene: Scene, at_us: int) -> str:
 def leader(scene: Scene) -> str:
     """Says who leads and in what condition, or how far the change of leader has come."""
     info, history = scene.info, scene.model.history
-    if scene.view_change:
+    if scene.view_change:  # ``callers`` are the validators that ask for a higher view
         wanted, count = most_common_view(scene.callers)
         want = info.say("{} view {}", "wants" if count == 1 else "want", wanted)
         successor = info.name(history.leader(scene.committee, wanted))
@@ -68,7 +69,7 @@ def leader(scene: Scene) -> str:
     if info.protocol.rounds:  # each block has its own rounds and leaders
         text += f" of block {scene.model.height + 1}"
     trouble = scene.troubles.get(scene.leader)
-    if trouble and trouble.mark.state is not LaneState.CHEATS:  # `attacks` describes that
+    if trouble and trouble.mark.state is not LaneState.CHEATS:  # attacks have their own sentence
         return f"{text}, but is {state_words(scene, scene.leader, trouble.mark)}."
     ballot = scene.current_ballot
     if ballot is not None:
@@ -85,9 +86,9 @@ def _takeover(scene: Scene) -> str:
     if len(scene.committee.leaders) == 1:
         return ""
     model, clock = scene.model, scene.info.clock
-    place = (scene.committee.epoch, scene.view, scene.primary)
+    current = (scene.committee.epoch, scene.view, scene.primary)
     for change in reversed(model.view_changes):
-        if change.entered_us and (change.committee.epoch, change.view, change.primary) == place:
+        if change.entered_us and (change.committee.epoch, change.view, change.primary) == current:
             text = f" It took over at {clock.at(change.entered_us)}"
             cause = why(model.history, change, clock, scene.info.name(change.before))
             return f"{text}, {cause}." if cause else f"{text}."
@@ -101,9 +102,9 @@ def progress(scene: Scene) -> str:
         return f"Block {scene.model.height + 1} waits for a {lacking}."
     period = scene.service.periods[-1] if scene.service.periods else None
     if period and period.state == "changing-leader":
-        # The period goes on after a new leader took over, until a client gets a result.
+        # This state lasts until a client gets a result, so a new leader may be in place already.
         has_new_leader = scene.model.history.leads[-1].at_us > period.from_us
-        # The others can decide a prepared block without the leader.
+        # A prepared block needs no leader, because the other validators can commit it.
         if scene.view_change or not (has_new_leader or _is_prepared(scene)):
             return f"Block {scene.model.height + 1} waits for a new leader."
     return _next_block(scene)
@@ -122,8 +123,8 @@ def _is_prepared(scene: Scene) -> bool:
 
 
 def waited(scene: Scene, since_us: int) -> str:
-    """The time since ``since_us``. The time for which a finished run went on for its checks doesn't
-    count."""
+    """Formats the time since ``since_us``. It excludes the extra time for which a run goes on after
+    its scenario's end, so that the checks can finish."""
     return seconds(max(0, min(scene.now_us, scene.service.length_us) - since_us))
 
 
@@ -131,7 +132,7 @@ def _next_block(scene: Scene) -> str:
     height, ballot = scene.model.height, scene.current_ballot
     if ballot is not None and ballot.block.sequence > height:
         length = waited(scene, ballot.block.first_us)
-        return f"Block {height + 1} has waited {length} {_lack(scene, ballot)}."
+        return f"Block {height + 1} has waited {length} {_waits_for(scene, ballot)}."
     text = "No block is final"
     if scene.model.blocks:
         text = f"Block {height} became final {waited(scene, scene.model.blocks[-1].at_us)} ago"
@@ -140,7 +141,7 @@ def _next_block(scene: Scene) -> str:
     return f"{text}; block {height + 1} is not proposed yet."
 
 
-def _lack(scene: Scene, ballot: Ballot) -> str:
+def _waits_for(scene: Scene, ballot: Ballot) -> str:
     """Say what an undecided block waits for, such as ``for 2 more commit votes``."""
     ballots, votes = scene.model.ballots, scene.model.ballots.signed_steps[1:]
     deciders = set[NodeId]().union(*ballot.steps.get(COMMITTED, {}).values())
@@ -158,7 +159,7 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
 
 
 def censorship(scene: Scene) -> str:
-    """Says which open request has been kept out for longest, and by whom."""
+    """Says which pending request has been censored for longest, and by which validators."""
     if not scene.kept_out:
         return ""
     first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
@@ -173,9 +174,10 @@ def censorship(scene: Scene) -> str:
 
 def attacks(scene: Scene) -> str:
     """Says what the validators of the active Byzantine faults have done so far."""
-    groups: dict[str, list[NodeId]] = {}
+    groups: dict[str, list[NodeId]] = {}  # what was done -> the validators that did it
     for node in scene.probe.nodes:
         if node.byzantine:
+            # ``present`` gives the node's current states, each with the fault that causes it.
             faults = (stretch.mark.fault for stretch in scene.present(node.id))
             deeds = (deed_of(scene, node.id, index) for index in faults if index is not None)
             done = listed(list(filter(None, deeds))) or "made no attack so far"

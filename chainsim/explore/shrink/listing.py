@@ -1,7 +1,11 @@
-"""Lists what is left of a scenario after shrinking: its faults and transactions, one line each.
+"""Prints a shrunk scenario for the user: its remaining faults and transactions, one line each.
 
-A run of the protocol alone has a schedule of deliveries and time-outs instead. It is shown as an
-*account*: a narrative of what each node did.
+Shrinking removes from a failing scenario all that the failure doesn't need. A *step* is one planned
+transaction or action, such as a payment.
+
+Some scenarios test the consensus protocol alone, without ledger or clients. They have no steps, but
+a ``schedule`` of message deliveries and time-outs, which is shown as a narrative of what each node
+did.
 """
 
 from __future__ import annotations
@@ -28,7 +32,7 @@ from scenarios.workload.script import Script, Step
 from scenarios.workload.verbs import Verbs
 
 MAX_LINES: Final = 20
-"""The number of faults, and of steps, that are listed."""
+"""The maximum number of faults that are listed, and likewise of steps."""
 ACCOUNT_WIDTH: Final = 100
 """The width in columns of a run's narrative if the output is not a terminal."""
 MAX_ITEMS: Final = 3
@@ -50,7 +54,8 @@ def remaining_lines(scenario: Scenario) -> list[str]:
 
 
 def as_told(failure: Found, scenario: Scenario) -> Found:
-    """Reword a safety failure of the protocol alone with the names used in its narrative."""
+    """Return the failure, worded so that it uses the same names as the printed narrative. Only
+    safety failures of a scenario with a schedule are reworded."""
     if scenario.schedule is not None and failure.kind == "safety":
         for check in ScheduledRun(scenario).checks:
             if check.name == failure.check and not check.ok:
@@ -65,7 +70,7 @@ def fault_lines(scenario: Scenario) -> list[str]:
     for table in tables:
         fields = (f"{name}={inline(value)}" for name, value in table.items() if name != "kind")
         rows.append((table["kind"], ", ".join(fields)))
-    return [line.rstrip() for line in aligned(rows)] + _rest(len(scenario.faults))
+    return [line.rstrip() for line in aligned(rows)] + _omitted_line(len(scenario.faults))
 
 
 def step_lines(scenario: Scenario) -> list[str]:
@@ -101,15 +106,16 @@ def step_lines(scenario: Scenario) -> list[str]:
         lines.append(
             f"{'next' if verb.at is None else show_duration(verb.at):>{time_width}}  {verb}"
         )
-    return lines + _rest(len(steps) + len(verbs))
+    return lines + _omitted_line(len(steps) + len(verbs))
 
 
-def _rest(count: int) -> list[str]:
+def _omitted_line(count: int) -> list[str]:
     return [f"and {count - MAX_LINES} more"] if count > MAX_LINES else []
 
 
 def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
-    """A step's fields. An amount without a unit is of the series that the step is about."""
+    """Format a step's fields as ``name=value, …``, with amounts in readable units."""
+    # A bare number is an amount of the bond series that the step names, defines or bids for.
     named = (step.body.get(name) for name in ("series", "scope"))
     defined = step.body.get("id") if step.tx == "SERIES_DEFINE" else None
     series = next(filter(None, (*named, defined, auctioned.get(step.body.get("auction")))), "")
@@ -137,13 +143,13 @@ def _fields(table: dict[str, Any]) -> Iterator[str]:
             yield f"{name.removesuffix('_us')}={show_duration(value)}"
         else:
             # The suffix ``_e4`` marks a fixed-point number with four decimals, such as a price.
-            yield f"{name.removesuffix('_e4')}={_shown(value)}"
+            yield f"{name.removesuffix('_e4')}={_format_value(value)}"
 
 
-def _shown(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if isinstance(value, dict):
         return "{" + ", ".join(_fields(value)) + "}"
     if isinstance(value, list | tuple):
-        items = [*map(_shown, value[:MAX_ITEMS]), *["…"] * (len(value) > MAX_ITEMS)]
-        return "[" + ", ".join(items) + "]"
+        items = [_format_value(item) for item in value[:MAX_ITEMS]]
+        return "[" + ", ".join([*items, "…"] if len(value) > MAX_ITEMS else items) + "]"
     return "true" if value is True else str(value)

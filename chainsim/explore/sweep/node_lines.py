@@ -1,9 +1,9 @@
-"""Finds the lines of a user's protocol that no run of ``chainsim explore`` executes.
+"""Measures line coverage of a user's protocol, so that ``chainsim explore`` can list untested code.
 
-The protocol is a subclass of ``Node`` or a replica class. Its functions get *probes*
-(``probes.py``), which set a flag for each executed line in the module's list ``FLAGS``. Every run
-of the finished seeds counts. The watched files are those of the protocol's class, of the user's
-base classes, and of the helper modules that they use. The list can miss unexecuted code:
+The protocol is a subclass of ``Node`` or a replica class. ``probes.py`` instruments its functions
+with *probes*, which set a flag for each executed line in the module's list ``FLAGS``. The watched
+files are those of the protocol's class, of the user's base classes, and of the helper modules that
+they use. The list can miss unexecuted code:
 
 - A line such as ``if late: return`` counts as executed once its test has run.
 - Overridden and special functions, such as ``__repr__``, are left out. So are those of another
@@ -34,7 +34,7 @@ _probed_file: Final = lru_cache(maxsize=64)(ProbedFile)
 
 
 class NodeLines:
-    """Collects the lines of a protocol that a block leaves unexecuted, by ``FILE:FUNCTION``."""
+    """Collects the lines that don't run during ``with watch(...)``, keyed by ``FILE:FUNCTION``."""
 
     def __init__(self) -> None:
         self.unexecuted: dict[str, tuple[int, ...]] = {}
@@ -50,7 +50,7 @@ class NodeLines:
         if protocol in PROTOCOLS or command_of(protocol) is not None:
             yield
             return
-        # A function may stand in for the class of a replica. The classes are then unknown.
+        # The protocol may be given as a factory function, which has no base classes.
         classes: Classes = getattr(find_protocol(protocol), "__mro__", ())
         files = _cached_files(protocol, classes) if classes else _authors_files(protocol)
         with probing(files):
@@ -72,7 +72,7 @@ class NodeLines:
             unexecuted_lines = sorted(line for line in lines if not file.namespace[FLAGS][line])
             is_entered = len(unexecuted_lines) < len(lines)
             if is_entered or _is_expected(outermost, file.namespace, classes, at_import):
-                if outermost in file.missed:
+                if outermost in file.missed:  # it could not be instrumented
                     self.unwatched.add(f"{file.name}:{name}")
                 else:
                     self.unexecuted[f"{file.name}:{name}"] = tuple(unexecuted_lines)
@@ -85,7 +85,8 @@ def _cached_files(protocol: str, _classes: Classes) -> list[ProbedFile]:
 
 
 def _authors_files(protocol: str) -> list[ProbedFile]:
-    """The files of the user's protocol. Shipped examples count only if the protocol is one."""
+    """The files of the user's protocol. Chainsim's own examples are left out, unless the protocol
+    itself is one of them."""
     files: list[ProbedFile] = []
     for module, path in files_of_class(protocol).items():
         if path is None or (module.startswith(EXAMPLES) and not protocol.startswith(EXAMPLES)):
@@ -122,7 +123,7 @@ def _called_at_import(files: list[ProbedFile]) -> set[str]:
 def _is_expected(
     function: str, namespace: dict[str, Any], classes: Classes, at_import: set[str]
 ) -> bool:
-    """Whether runs should call a function. Any other is listed only once a run has entered it."""
+    """Whether a function that never ran should be reported, because runs ought to call it."""
     class_name, _, name = function.rpartition(".")
     if name.endswith("__"):  # Python may have called it during the import
         return False
@@ -131,7 +132,8 @@ def _is_expected(
     if owner in classes:
         subclasses = classes[: classes.index(owner)]
         return not any(name in vars(subclass) for subclass in subclasses)
-    # Reading the attribute would make a ``Node`` derive its declaration, which can fail.
+    # Skip other protocols in the same files. A plain ``getattr`` would compute DECLARATION, and may
+    # fail.
     is_protocol = getattr_static(owner, "DECLARATION", None) is not None
     is_other_protocol = is_protocol and bool(classes)
     return not (is_other_protocol or name in at_import or name.startswith("test_"))

@@ -17,12 +17,12 @@ from consensus.types import NodeId
 
 
 def voters_of(summary: RunSummary) -> Voters:
-    """A summary's record of voters, also that of an older release."""
+    """Returns a summary's ``Voters``, which are reconstructed if an older release stored none."""
     return summary.service.voters or recorded_voters(summary)
 
 
 def censoring_faults(summary: RunSummary) -> list[FaultLine]:
-    """The faults that censored a request for long, or faked its result.
+    """Returns the faults that censored a request for a long time, or faked its result.
 
     All validators of such a fault count against the tolerance, even those that never led and so
     never censored: they shielded the censor by not asking for another leader.
@@ -33,13 +33,15 @@ def censoring_faults(summary: RunSummary) -> list[FaultLine]:
 def worst_coalition(
     voters: Voters, faults: Sequence[FaultLine], *, lasting: bool, until_us: int = NEVER_US
 ) -> tuple[list[NodeId], ValidatorSet]:
-    """Finds the moment up to ``until_us`` at which the validators under ``faults`` were most
-    numerous in relation to what their set tolerates. Returns them and that set.
+    """Finds the moment up to ``until_us`` at which the number of faulty validators, minus f, was
+    largest. Returns the validators that were under ``faults`` then, and the set of that time.
 
     With ``lasting``, a fault also counts after its end.
     """
     coalitions = []
-    changes_us = {fault.from_us for fault in faults} | {seated.from_us for seated in voters.sets}
+    changes_us = {fault.from_us for fault in faults} | {
+        later_set.from_us for later_set in voters.sets
+    }
     for at_us in sorted(at_us for at_us in changes_us if at_us <= until_us):
         faulty: set[NodeId] = set()
         for fault in faults:

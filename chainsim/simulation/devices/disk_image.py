@@ -54,7 +54,8 @@ class FileImage:
         self._mark: Mark | None = None
         """The position up to which the file is known to be durable; None means its end."""
         self._rotten: list[Touched] = []
-        """The fault's effect counter for each damaged record that hasn't been read yet."""
+        """For each corrupted record that no process has read yet, the counter of the fault that
+        corrupted it. A corruption counts as an effect of that fault only once it is read."""
         self.damaged = False
         """Whether a fault corrupted a durable record since the file was last rewritten."""
         self.replacement = b""
@@ -88,8 +89,8 @@ class FileImage:
             data += wal.new_file(self._id, initial)
             self._ends = wal.ends(bytes(data))
             del self._unencoded[: self._initial]
-        for place, record in enumerate(self._unencoded, len(self._ends)):
-            data += wal.frame(self._id.key, place, encode(record))
+        for index, record in enumerate(self._unencoded, len(self._ends)):
+            data += wal.frame(self._id.key, index, encode(record))
             self._ends.append(len(data))
         self._unencoded = []
         return data
@@ -110,15 +111,15 @@ class FileImage:
 
     def pieces(self, writes: Sequence[Write]) -> list[bytes]:
         """The bytes of each write: a frame for an append, a complete file for a compaction."""
-        id_, place = self._id, self.records
+        id_, index = self._id, self.records
         pieces = []
         for write in writes:
             if isinstance(write, Persist):
-                place += 1
-                pieces.append(wal.frame(id_.key, place, encode(write.record)))
+                index += 1
+                pieces.append(wal.frame(id_.key, index, encode(write.record)))
             else:
                 records = write.records
-                id_, place = FileId(self._owner, self._area, id_.generation + 1), len(records)
+                id_, index = FileId(self._owner, self._area, id_.generation + 1), len(records)
                 pieces.append(wal.new_file(id_, [encode(record) for record in records]))
         return pieces
 
@@ -137,7 +138,7 @@ class FileImage:
         return len(writes)
 
     def rot(self, records: int, stream: Stream, because: Touched) -> None:
-        """Corrupt the file: flip one bit in each of up to ``records`` random records."""
+        """Flip one bit in each of up to ``records`` random records, for the fault ``because``."""
         hit = stream.sample(range(self.records), records)
         self._rotten += [because] * len(hit)
         data = self.image()
@@ -156,10 +157,11 @@ class FileImage:
         self._rotten.clear()
 
     def settle(self, reading: Reading) -> None:
-        """Truncate the file to its readable part, and treat all of that part as durable."""
+        """After a boot has read the file, truncate it to its readable part and mark that
+        durable."""
         generation = self.mark.generation
         self._mark, self.replacement = None, b""
-        if not reading.generation:
+        if not reading.generation:  # the header is unreadable, so start an empty file
             self.replace(generation + 1)
             return
         self.damaged = False

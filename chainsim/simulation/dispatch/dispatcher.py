@@ -7,13 +7,15 @@ due is *held* until the earlier steps that it depends on have results:
     planned --due--> held --examined--> sent --result--> done (or held again, or parked)
 
 Waiting for ever would be just as wrong: one crashed bank would stop the market. A client that gets
-no result while the network serves others is *absent*. Its steps are *deferred*, which lets later
-steps go on without them. A step that is refused for lack of a deferred one is *parked* until that
-one succeeds.
+no result for some time (the *patience*), while the network serves others, is *absent*. Its steps
+are
+*deferred*, which lets later steps go on without them. If such a later step is refused, for example
+for lack of the deferred payment, it is *parked* and sent again once that payment succeeds.
 
 A step's ``place`` says what it waits for; an *unordered* step has none. A *verb* is a scenario's
 action of several steps, such as a sale. A *move* is the verb that takes investors to a new
-custodian. A *close* ends an auction, and a *probe* is an empty transaction that tests the network.
+custodian. A *close* ends an auction. Before it, a *probe* (an empty transaction) tests whether the
+network works, so that an outage doesn't shut out delayed bids.
 
 The dispatcher does no I/O: ``handle`` takes an event and returns effects, so that simulated and
 real runs share it. README.md has the rules.
@@ -107,13 +109,15 @@ class Dispatcher:
             else None
         )
         self._congested_until_us = 0
-        """The time by which clients have sent again what the last full block left waiting."""
+        """Until when a full block may still be delaying requests, which clients must send again."""
         self._withheld: Final[list[DispatchStep]] = []
-        """The steps that may not overtake a deferred step yet; see ``_wait_for_return``."""
-        self._will_examine = self._will_look = False
-        """Whether an alarm is already set for ``_examine_next`` and for ``_look``."""
+        """The steps that ``_wait_for_return`` holds back until their clients are properly
+        online."""
+        self._will_examine = self._will_check = False
+        """Whether an alarm is already set for ``_examine_next`` and for ``_find_absent``."""
         self._effects: Final[list[Effect]] = []
-        """The effects of the current event. All parts add to this one list, to keep their order."""
+        """The effects of the current event. The helper objects share the list, to keep the
+        order."""
         resending = Resending()
         self._waiting: Final = Waiting(self._senders, resending, self._effects)
         self._verbs: Final = Verbs(
@@ -173,7 +177,7 @@ class Dispatcher:
             self._verbs.purchases.offline = event.offline if event.can_serve else ()
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
-        # Any event may have ended a wait. Nothing else would look at these steps again.
+        # Any event may end the wait of these steps, and no alarm would wake them.
         if self._attempts.unfunded:
             self._attempts.decide_unfunded(now_us, self._queues)
         if self._day_end.waiting:
@@ -217,11 +221,11 @@ class Dispatcher:
         if self._waiting.unexamined and not self._will_examine:
             self._will_examine = True
             self._effects.append(Alarm(now_us, "examine"))
-        if not self._will_look and (first := self._patience.first(now_us)):
-            _, left_us = first
+        if not self._will_check and (first := self._patience.first(now_us)):
+            _, left_us = first  # the client whose patience runs out first
             # Patience doesn't run out during an outage, so an alarm would only repeat in vain.
             if left_us <= 0 or self._patience.is_running:
-                self._will_look = True
+                self._will_check = True
                 self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
 
     def _on_alarm(self, now_us: int, alarm: Alarm) -> None:
@@ -229,7 +233,7 @@ class Dispatcher:
             self._will_examine = False
             self._examine_next(now_us)
         elif alarm.timer == "patience":
-            self._look(now_us)
+            self._find_absent(now_us)
         elif alarm.timer == "extension":
             self._waiting.review_closings()
         elif alarm.timer == "resume":
@@ -266,7 +270,7 @@ class Dispatcher:
                 self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
             return
         if ALL_ORDERS in step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
-            self._waiting.is_disturbed = True  # A step that needs the seized money may overtake it.
+            self._waiting.is_disturbed = True  # a seizure can upset the plan, as a fault does
         # Join the queues even if the step can go at once: later steps must wait for its result.
         self._queues.enter(step)
         self._funds.on_due(step)
@@ -279,7 +283,7 @@ class Dispatcher:
             self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
 
     def _review_unordered(self, now_us: int, step: DispatchStep) -> None:
-        """Send or drop a verb's step that has no order, unless it must still wait."""
+        """Send or drop an unordered step of a verb, unless it must still wait."""
         if step not in self._verbs.held:
             return
         if self._verbs.wait(now_us, step):
@@ -314,13 +318,15 @@ class Dispatcher:
     def _examine(self, now_us: int, step: DispatchStep, sender: Sender) -> DispatchStep | None:
         """Return what to send for a held step: itself, the probe that must precede it, or None.
 
-        Each ``wait`` call that blocks the step also arranges for it to be examined again. A step
-        that waits for a deferred one is deferred too, or the market would queue up behind it, and
-        so wait for the absent client after all.
+        Each ``wait`` call that blocks the step also arranges for it to be examined again.
+
+        ``absent`` names the absent client that holds the step up, or is empty. ``defer`` records it
+        on the step. A step that waits for a deferred step is deferred too; otherwise the steps
+        behind it would wait for the absent client after all.
         """
         absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
         if absent in self._patience.censored and opens_day(step.plan):
-            # The market can't go on without this step, and the censors may let it pass.
+            # The market can't go on without a new business day, so try despite the censorship.
             absent = ""
         # A move's forced transfer must not race with a freeze, or it could take frozen holdings.
         if rival := self._moves.wait_for_rival(step):
@@ -344,8 +350,8 @@ class Dispatcher:
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None
-        # ``is_free`` says that no earlier step in the queues holds this one up. A blocked step goes
-        # on to the end all the same, because a blocked close may need a probe.
+        # ``is_free`` says that no earlier step in the queues holds this one up. Don't return yet if
+        # one does: a blocked close may need a probe, which is decided below.
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
         # Validators ignore an unregistered signer, which would look like a stall of the network.
         if is_free and (newcomer := self._newcomers.wait(step)):
@@ -390,15 +396,19 @@ class Dispatcher:
         self._attempts.finish(now_us, step)
 
     def _may_overlap(self, step: DispatchStep) -> bool:
-        """Whether a step can do without the money that recent steps may bring."""
+        """Whether a step may be sent while recent steps on its accounts are still under way. That
+        is safe unless it needs the money that they bring."""
         if step in self._attempts.unfunded:
             return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
     def _wait_for_return(self, now_us: int, step: DispatchStep) -> bool:
-        """A client that is offline would send the step on its return, in a race with other clients
-        that return too. A client that has just come back gives the others time to do so. A step
-        waits for only one such period, however often its client returns."""
+        """Hold back a step that would overtake a deferred one, around an outage of its client.
+
+        Several clients may come back together, and the deferred step should then go first. So the
+        step waits while its client is offline, and for one grace period after that. Returns whether
+        it waits.
+        """
         client, patience = step.client, self._patience
         is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
         if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
@@ -467,7 +477,7 @@ class Dispatcher:
             self._patience.forget(client)
             if sender.is_waiting:
                 self._patience.expect(now_us, client)
-            elif client in self._patience.offline:  # a late reply; its withheld steps wait on
+            elif client in self._patience.offline:  # a late reply; the client is still away
                 self._review_withheld()
             if isinstance(step, Probe):
                 self._on_probed(now_us, step, code)
@@ -481,8 +491,8 @@ class Dispatcher:
             self._waiting.unexamined.extend(sender.next_of_backlog())
 
     def _on_probed(self, now_us: int, probe: DispatchStep, code: str) -> None:
-        """Act on the result of a probe. If the network serves, close the sale without the dealers
-        that still wait. If not, extend it by the time in which clients send their requests
+        """Act on the result of a probe. If the network works, close the sale without the dealers
+        whose bids are missing. If not, extend the sale, so that clients can send their bids
         again."""
         closings = self._waiting.closings.values()
         closing = next((closing for closing in closings if closing.probe is probe), None)
@@ -500,15 +510,15 @@ class Dispatcher:
 
     # Absence
 
-    def _look(self, now_us: int) -> None:
+    def _find_absent(self, now_us: int) -> None:
         """Mark as absent the clients that have waited too long while the network served others."""
-        self._will_look = False
+        self._will_check = False
         while (first := self._patience.first(now_us)) and first[1] <= 0:
             self._set_absent(now_us, first[0], is_absent=True)
 
     def _note_if_overdue(self, now_us: int, client: NodeId) -> None:
-        """Record an absence that is ending, and that no alarm has noticed because no step was
-        held."""
+        """Record in the trace that a returning client was absent. No alarm notices an absence while
+        no step is held, so it may be found only now."""
         if self._patience.is_overdue(now_us, client):
             steps = self._senders[client].steps
             self._effects.extend(Awaited(now_us, client, step.index) for step in steps)

@@ -1,12 +1,15 @@
-"""Completes a vault's report of its stock with the total that had been redeemed when it counted.
+"""Fills in the field ``redeemed`` of a vault's stock report, just before the report is sent.
 
-A scenario's ``attest`` action has a vault report how much of a commodity backs its tokens. Holders
-*redeem* tokens for the commodity. The ledger deducts all redemptions after the count from the
-reported stock, so a late report brings no delivered stock back. The total at the count can't be
-planned, because a redemption may fail or be late.
+A scenario's ``attest`` action has a vault report how much of a commodity, such as gold, backs its
+tokens. Holders *redeem* tokens for the commodity, which lowers the stock. If a report is delayed,
+the ledger must subtract whatever was redeemed after the vault counted its stock. So the report
+states the total that had been redeemed at the count. That total can't be planned before the run,
+because a redemption may fail or be late.
 
-The vault counts when the report is due, even if its client is down. But if the report waits for an
-earlier redemption that is under way, the count is taken to follow that redemption.
+The vault counts when the report is due, even if its client is down. If the report then waits for an
+earlier redemption to finish, that redemption is included in the total.
+
+A *step* is one planned transaction. It has a ``place`` if it must keep its order with other steps.
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ class _Count(NamedTuple):
 
     redeemed: int
     under_way: dict[DispatchStep, int]
-    """The ordered redemptions that were due and in no block yet, with their amounts."""
+    """The redemptions that were due but not yet in a block, with their amounts."""
 
 
 class StockCounts:
@@ -59,21 +62,22 @@ class StockCounts:
             body = tx.decode_body(request.operation) if receipt.type == "COMMODITY_REDEEM" else None
             if not isinstance(body, tx.CommodityRedeem):
                 continue
-            # A refusal has no total, and neither has a receipt under rules before version 11.
+            # The receipt states the new total, unless it is a refusal or the ledger's rules are
+            # older than version 11.
             if total := dict(receipt.data).get("redeemed"):
                 self._redeemed[body.series] = int(total)
             under_way = self._under_way[body.series]
-            if step := next(
-                (step for step in under_way if step.operation == request.operation), None
-            ):
+            matches = (step for step in under_way if step.operation == request.operation)
+            if step := next(matches, None):
                 del under_way[step]
 
     def operation(self, step: DispatchStep) -> bytes:
-        """The report of an ``attest`` as it would be sent now."""
+        """Return the encoded report of ``step``, with ``redeemed`` filled in as of now."""
         redeemed, under_way = self._counts[step]
         for redemption, amount in under_way.items():
-            # Only a report with ``wait = true`` waits for an unresponsive holder. Otherwise that
-            # holder's redemption comes after the count.
+            # A report normally doesn't wait for a holder whose client was down (``last_absent``),
+            # so that redemption comes after the count. With ``wait = true`` ("round"), it does
+            # wait.
             was_awaited = step.plan.ordering == "round" or not redemption.last_absent
             if was_awaited and redemption.code == OK:
                 redeemed += amount

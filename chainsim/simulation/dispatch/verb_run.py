@@ -1,13 +1,19 @@
-"""The progress of one *verb*: a scenario's action, such as a sale, whose transactions are *steps*.
+"""Tracks the progress of one *verb* during a run, for the dispatcher that sends its transactions.
 
-If a step fails, a *clean-up* undoes what the earlier ones have reserved. A *seat* is a place in the
-validator set, and a *lane* is one customer's part of a ``move`` to a new custodian.
+A verb is an action in a scenario, such as ``sell``. It consists of several transactions (*steps*).
+If a step fails, a *clean-up* sends further transactions to undo what the earlier ones have
+reserved.
+
+*Governance* verbs change who takes part. ``admit`` gives a node a *seat* in the validator set: it
+waits until the node has caught up, and then sends the validators' vote. ``expel`` takes a seat
+away. ``move`` takes customers to a new custodian, and each customer's part (*lane*) runs
+separately.
 
 running ──> taking effect (only a change of seats) ──> succeeded
    │ a refusal, or the deadline
    v
 cleaning ──> failed
-   ^ │ E_PAUSED
+   ^ │ the ledger is paused (E_PAUSED)
    │ v
   paused            (the verb has its outcome, and the clean-up goes on after UNPAUSE)
 """
@@ -41,34 +47,38 @@ class VerbRun:
         self.failure = ""
         """The code or reason with which the verb has stopped; empty while it hasn't."""
         self.stop: Stop | None = None
-        """Where and why the dispatcher gave the verb up; None if the ledger refused it, or it
-        runs."""
+        """The step and the reason, if the dispatcher gave the verb up. None while the verb runs,
+        and after a refusal by the ledger."""
         self.is_overdue = False
         """Whether the deadline has passed."""
         self.graces = self.grace_until_us = 0
-        """How often a purchase has waited for its price, and when the last of those waits ends."""
+        """How often a purchase has waited for the buyer's cash to arrive, and until when it
+        waits."""
         self.earlier: Final[dict[DispatchStep, list[tuple[VerbRun, DispatchStep]]]] = {}
-        """For each step, the steps of other verbs that it follows during an absence."""
+        """For each step, the earlier steps of other verbs that it must wait for."""
         self.prerequisites: list[VerbRun] = []
-        """The verbs of governance that must end before it begins."""
+        """The governance verbs that must end before this verb begins."""
         self.registrations: list[DispatchStep] = []
-        """The steps outside verbs that must first register its parties or open their accounts."""
+        """The steps of other workloads that must first register this verb's parties or accounts."""
         self.skipped: Final[list[int]] = []
         """The positions of the steps that were needless. They count as succeeded."""
         self.had_seat = False
-        """Whether the subject of a verb of governance was a validator at its last step."""
+        """Whether the party that a governance verb is about was a validator at the last step."""
         self.candidacy: DispatchStep | None = None
         """A placeholder step for the wait of an ``admit`` until its node has caught up."""
         self.is_candidate_late = False
-        """Whether that wait has lasted for ``clients.patience``."""
+        """Whether the node has taken longer than ``clients.patience`` to catch up."""
         self.is_withdrawn = False
-        """Whether an ``expel`` of its node became due before the vote, which is then never sent."""
+        """Whether an ``expel`` of the same node cancelled this ``admit`` before its vote was
+        sent."""
         self.withdrawn: Final[list[VerbRun]] = []
         """The admissions that this ``expel`` has withdrawn."""
         self.taking_effect: DispatchStep | None = None
         """A placeholder step for the wait until the verb's change of seats is in force."""
         self.seat: Seat | None = None
+        """The verb's effect on its party's seat, such as "taken" or "lost"."""
         self.leftovers: tuple[Leftover, ...] = ()
+        """The holdings that a ``move`` has left in the old accounts."""
         self.clean_up: Final[list[DispatchStep]] = []
         """The transactions of the clean-up so far."""
         self.cleaning: DispatchStep | None = None
@@ -98,8 +108,11 @@ class VerbRun:
         return len(self.steps) < self.verb.length or self.steps[-1].state != "sent"
 
     def _may_have_settled(self) -> bool:
-        """Whether a sale was given up at its last step, but the ledger had closed the trade. That
-        step may have succeeded, which only its own result can tell."""
+        """Whether a sale that was given up may have succeeded after all.
+
+        Its last step is still unanswered, and the clean-up found the trade closed already
+        (E_STATE).
+        """
         if not (self.stop and self.clean_up and self.clean_up[-1].code == E_STATE):
             return False
         return self.succeeded == self.verb.length - 1 and self.steps[-1].state == "sent"
@@ -110,15 +123,16 @@ class VerbRun:
         return self.steps[self.succeeded] if self.succeeded < len(self.steps) else None
 
     def client_of(self, party: str) -> NodeId:
-        """The client of a party that cleans up. It has one of the steps that were due."""
+        """The client through which ``party`` sends a clean-up: the one that it used for its
+        steps."""
         return next(step.client for step in self.steps if step.plan.party == party)
 
     def on_result(self, step: DispatchStep) -> None:
-        """Go on after the last result of a step that was sent, or else decide on the clean-up."""
+        """Handle a step's final result: advance to the next step, or fail and plan the clean-up."""
         code = _code_of(step)
         if self.failure:
-            # The step was given up while its client had it. If it opens a deal, nothing could be
-            # cleaned up at that time.
+            # The verb was given up after this step was sent. If this is its first step, no clean-up
+            # was planned then. The step has now succeeded, so it must be undone.
             if code == OK and not self.succeeded:
                 self.undo = list(step.plan.undo)
         elif code == OK:
@@ -138,27 +152,29 @@ class VerbRun:
         """Stop the verb at its current step, which has not been refused."""
         self.stop = Stop(self.succeeded, code)
         self.fail(code)
-        # Either side can cancel a trade, so that doesn't wait for the absent one.
+        # Either side can cancel a trade, so prefer the side that is not holding the verb up.
         absent = self.steps[self.succeeded].plan.party
         if others := [plan for plan in self.undo if plan.party != absent]:
             self.undo = others
 
     def on_cleaned(self, step: DispatchStep) -> None:
-        """Take the result of a transaction of the clean-up."""
+        """Handle the result of a clean-up transaction, and decide what remains to be sent."""
         self.cleaning = None
         if step.code == E_PAUSED:
             return
         type_ = self.undo.pop(0).type
+        # A second transaction of the same type is a fallback, needed only if the first is refused.
         has_fallback = bool(self.undo) and self.undo[0].type == type_
         if step.code == OK:
             if has_fallback:
                 self.undo.pop(0)
         elif not has_fallback or shows_trade_ended(type_, step.code):
-            self.undo.clear()  # The rest could deliver what the verb has reported as failed.
+            self.undo.clear()  # going on could deliver assets although the verb has failed
 
 
 def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
-    """The lane of a step as a verb of its own, which needs none of the other customers."""
+    """Return the part of a ``move`` that concerns the customer of ``step``, as a verb of its
+    own."""
     assert step.lane is not None
     customer, length = step.lane.customer, 1 + len(step.lane.holdings)
     newcomers = tuple(party for party in (customer, step.party) if party in verb.newcomers)
@@ -167,11 +183,11 @@ def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
 
 
 def _code_of(step: DispatchStep) -> str:
-    """The code by which a verb goes on after a step, or the reason why its client gave it up."""
+    """The step's result as the verb sees it: OK to go on, or else the reason for the failure."""
     if isinstance(step.answer, records.Refused) and not step.code:
         return step.answer.reason
     if step.plan.is_move and step.plan.type != "ACCOUNT_OPEN" and step.code:
-        return OK  # A refused transfer fails the verb, but holds back no other asset.
+        return OK  # a move goes on with its other assets even if one transfer is refused
     if is_harmless(step.plan.type, step.code):
         return OK
     return step.code or "unreadable"  # Only Byzantine validators send a reply without a code.

@@ -1,4 +1,4 @@
-"""Words the reason why a fault had no effect, for the summary of a run.
+"""Explains why a fault had no effect, in a phrase for the summary of a run.
 
 A fault consists of *primitives*, single actions such as slowing a link. ``Touched`` counts what the
 fault did, and the chances that it had. ``Hostile`` makes a validator Byzantine, and ``Mangle``
@@ -31,6 +31,7 @@ NOBODY: Final = "it hit nobody"
 COVERED: Final = "covered by another fault"
 NO_BOOT: Final = "the process could not boot from its disk"
 NOT_ORDERED: Final = "the ledger didn't come to its order"
+"""For a fault that works by a transaction, such as a key rotation, which was never executed."""
 NOT_IN_FORCE: Final = "ordered, but not in force when the run ended"
 NEVER_CAME: Final = "what it waited for never happened"
 TOO_LATE: Final = "the run ended before it began"
@@ -38,15 +39,15 @@ ONE_AT_A_TIME: Final = "only one change of the validator set can be in progress"
 
 
 class Processes(IntEnum):
-    """The state of a process that a fault selected, throughout its period. The state of several
-    processes is the greatest of theirs."""
+    """The state of a process while a fault was aimed at it. For several processes, the highest
+    value counts."""
 
     DOWN = auto()
     PAUSED = auto()
     RUNNING = auto()
     """It ran at some time."""
     LEADING = auto()
-    """It ran, and is the leader at the end."""
+    """It ran at some time, and is the leader at the end."""
 
 
 _STOPPED: Final = {
@@ -69,7 +70,7 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
         if 0 in odds_ppm and not any(odds_ppm):
             return "its probability is 0 %"
     if isinstance(primitive, Mangle) and touched.matches:
-        if primitive.nth == PICKED and primitive.ppm == PPM:
+        if primitive.nth == PICKED and primitive.ppm == PPM:  # a list or a test chose the messages
             return "it picked no message that would have arrived"
         if touched.matches < (primitive.nth or 0):
             return f"fewer than {primitive.nth} messages matched"
@@ -94,7 +95,7 @@ def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) ->
 
 
 def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
-    """Explain why one validator never did what its Byzantine behaviour is named for."""
+    """Explain why a Byzantine validator never made the attack that its behaviour stands for."""
     kind = traits_of(primitive.behaviour)
     if processes in _STOPPED:
         return _STOPPED[processes]
@@ -104,7 +105,8 @@ def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
 
 
 def not_triggered(matches: int, count: int) -> str:
-    """Explain why a fault never began, whose trigger fired ``matches`` of ``count`` times."""
+    """Explain why a fault never began. It waited for ``count`` events, of which ``matches``
+    came."""
     if matches >= count:
         return TOO_LATE
     return f"what it waited for happened only {matches} of {count} times" if matches else NEVER_CAME

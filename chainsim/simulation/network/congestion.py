@@ -1,12 +1,11 @@
 """The sender of one direction of a TCP connection: its window, loss detection and timers.
 
 Congestion control is Reno (RFC 5681). Loss detection is RACK with a tail loss probe (RFC 8985), and
-the retransmission time-out (RTO) follows RFC 6298. Constants are Linux's defaults. Segments that
-leave together are accounted for together, and the time of their acknowledgement is known when they
-leave, so no packet needs an event of its own.
+the retransmission time-out (RTO) follows RFC 6298. Constants are Linux's defaults, and names such
+as ``tcp_cwnd_restart`` refer to its source. ``tcp.py`` drives a ``Flow`` for each direction.
 
-The Mathis formula predicts a long transfer's throughput from the round trip and the packet loss. It
-leaves out time-outs, so at high loss it is above this model.
+To be fast, the model has no event per packet. It handles segments that leave together as a group,
+and decides at once which are lost and when the others will be acknowledged.
 """
 
 from __future__ import annotations
@@ -65,6 +64,7 @@ class Flow:
 
     connection: Connection
     side: int
+    """The index, 0 or 1, of the connection's end that sends."""
     back_us: int
     """The median latency of an acknowledgement without faults."""
     rtt_us: int
@@ -86,6 +86,7 @@ class Flow:
     sent_us: int = 0
     """When the last segment leaves."""
     wake_us: int = NEVER_US
+    """The time of the flow's next scheduled event."""
     stalled_us: int | None = None
     """Since when data has waited for the window."""
     _credit: int = 0
@@ -101,11 +102,13 @@ class Flow:
     _armed_us: int = 0
     """The time of the last acknowledgement or time-out, from which the timers count."""
     _backoffs: int = 0
+    """The number of time-outs since the last acknowledgement; each doubles the RTO."""
     _has_probed: bool = False
 
     def segments(self, size: int, start_ns: int) -> int:
-        """The number of new segments that ``size`` bytes need if they are written at that time."""
-        return -(-(size - self.room if start_ns <= self.room_until_ns else size) // MSS)
+        """The number of new segments that ``size`` bytes need if they are written at
+        ``start_ns``."""
+        return -(-(size - self.room if start_ns <= self.room_until_ns else size) // MSS)  # round up
 
     def acknowledge(self, now_us: int) -> None:
         """Process the acknowledgements that have arrived."""
@@ -174,8 +177,8 @@ class Flow:
 
         self.in_flight += count
         arrived = count - len(lost)
-        # Losses at the very end (the tail) are recorded last, so that this transmission's own
-        # acknowledgement doesn't reveal them. They need a later one, or a timer.
+        # ``tail`` counts the lost segments at the very end. No later segment of this transmission
+        # can reveal their loss, so their hole is added after the acknowledgement is scheduled.
         tail = next(iter(n for n in range(count) if count - 1 - n not in lost), count)
         inner_bytes = lost_bytes * (len(lost) - tail) // max(1, len(lost))
         if len(lost) > tail:
@@ -199,7 +202,8 @@ class Flow:
                 hole.detected_us = at_us if is_certain else max(at_us, hole.sent_us + reorder_us)
 
     def recover(self, now_us: int) -> bool:
-        """Queue the retransmissions that are due. Returns whether one may exceed the window."""
+        """Queue the retransmissions that are due, after a detected loss or an expired timer.
+        Returns whether the first of them may be sent even if the window is full."""
         due = [hole for hole in self.holes if hole.detected_us <= now_us]
         if due:
             self.holes = [hole for hole in self.holes if hole.detected_us > now_us]
@@ -212,7 +216,7 @@ class Flow:
         if is_probe:
             self._requeue(now_us, [self._last_segment()])
             return True
-        due, self.holes = self.holes, []
+        due, self.holes = self.holes, []  # an RTO: resend everything, and return to slow start
         self._requeue(now_us, due)
         self.window = 1
         self._backoffs += 1
@@ -243,13 +247,13 @@ class Flow:
         return True
 
     def timer(self) -> tuple[int, bool]:
-        """When the timer for an undetected loss expires, and whether it sends a probe."""
+        """Returns when the loss timer expires, and whether it is a tail loss probe, not the RTO."""
         hidden = [hole for hole in self.holes if hole.detected_us == NEVER_US]
         if not hidden:
             return NEVER_US, False
         rto_us = self.rtt_us + MIN_RTO_US << self._backoffs
         at_us = max(hidden[0].sent_us, self._armed_us) + rto_us
-        if self.acks:  # each restarts the timer
+        if self.acks:  # each acknowledgement restarts the timer
             at_us = max(at_us, self.acks[-1][0] + 1)
         if self._has_probed or any(hole.is_retry for hole in self.holes):
             return at_us, False

@@ -25,7 +25,12 @@ latencies. These timers are *estimates*. There is no congestion window, and retr
 occupy the network card; ``tcp`` has both.
 
 Validators of a protocol that declares ordered links connect at boot, and get ``LinkChanged(peer,
-up)`` about each other. Other nodes connect when they have something to send.
+up)`` about each other; such a pair is ``reported``. Other nodes connect when they have something to
+send.
+
+A ``Pair`` is two hosts, and ``side`` (0 or 1) selects one of them. A ``Segment`` is one message in
+a connection. A ``word`` is a random integer. A ``LinkRule`` is a fault's effect on a link, and its
+``touched`` counts how often it acted.
 """
 
 from __future__ import annotations
@@ -81,13 +86,15 @@ class OrderedNetwork(Network):
         self.transmission = self._paths
         self._paths.lost = self.count_loss
         self._waits: Final = Meter("", "link", settings.timeout_us, recorder.detail)
-        """Tells the checks how long streams were blocked on links that aren't cut."""
+        """Measures how long messages were blocked on working links. The checks allow for that
+        time."""
         self._connections = Connections(scheduler, draws, self._paths, self._waits, self)
         self._pairs: Final[dict[int, dict[int, tuple[Pair, int]]]] = defaultdict(dict)
         """Host index -> peer's index -> (their ``Pair``, the first host's side in it)."""
         self._undelivered: Final[dict[Segment, None]] = {}
         self._held: Final[dict[Segment, tuple[LinkRule, Claims]]] = {}
-        """The messages that wait for the end of a ``hold``, with its rule."""
+        """The messages that a ``hold`` fault keeps back until it ends, each with the fault's
+        rule."""
 
     def recovery_us(self) -> int:
         return timing.recovery_bound_us(self.longest_us())
@@ -115,6 +122,7 @@ class OrderedNetwork(Network):
                     self._connections.redial(now_us, *self._pair(host, peer))
 
     def rules_changed(self, now_us: int) -> None:
+        """After a fault has begun or ended, review all connections and release held messages."""
         for peers in self._pairs.values():
             for pair, side in peers.values():
                 if side:  # Each pair is listed twice; handle it once.
@@ -130,6 +138,7 @@ class OrderedNetwork(Network):
                     self._start(now_us, segment, claims)
 
     def relocated(self) -> None:
+        """Recompute all routes after a host has moved to another site."""
         super().relocated()
         for peers in self._pairs.values():
             for pair, side in peers.values():
@@ -195,11 +204,13 @@ class OrderedNetwork(Network):
             return
         pair, side = self._pair(sender, receiver)
         connection = self._connection(now_us, pair, side)
+        # Drop a duplicate of a message that is still queued at the sender.
         if not pair.reported and connection and self._is_queued(now_us, sender, target, message):
             self.drop(now_us, sender.id, receiver.id, message, COALESCED, event_id)
         elif connection is None:
             self.drop(now_us, sender.id, receiver.id, message, "disconnected", event_id)
         else:
+            # The identity seeds the random numbers that decide this message's delay and loss.
             identity = sender.instance, target.instance, key, era, occurrence
             leaves_ns = self._first_leaves_ns(now_us, sender, message)
             segment = Segment(connection, side, message, event_id, identity, leaves_ns)
@@ -210,8 +221,8 @@ class OrderedNetwork(Network):
                 self._start(now_us, segment)
 
     def _start(self, now_us: int, segment: Segment, claims: Claims | None = None) -> None:
-        """Transmit a message for the first time, unless a ``hold`` selects it. It then keeps its
-        place in the stream, but doesn't count as lost, which would reset the connection."""
+        """Transmit a message for the first time, unless a ``hold`` fault selects it. A held message
+        keeps its place in the stream. It doesn't count as lost, so it causes no reset."""
         holders = []
         for rule in segment.connection.pair.routes[segment.side].rules:
             if rule.holds_until_end:
@@ -241,13 +252,14 @@ class OrderedNetwork(Network):
             return live
         if now_us and not pair.host(1 - side).up:  # at time 0 it may be about to boot
             return None
+        # A reconnection fails while a fault blocks the link.
         if pair.latest and (rule := next(blocking(now_us, *pair.routes), None)):
             self._paths.touch(now_us, rule.touched, LOST)
             return None
         return self._connections.connect(now_us, pair, side)
 
     def opened(self, now_us: int, connection: Connection, side: int) -> None:
-        """After a handshake, transmit the waiting messages and deliver the early ones."""
+        """After a handshake, transmit what ``side`` has queued, and deliver what has reached it."""
         if not connection.pair.reported:
             for segment in tuple(connection.streams[side]):
                 self._start(now_us, segment)
@@ -325,8 +337,9 @@ class OrderedNetwork(Network):
             pair.host(1 - side).arrive_in_order(now_us, segment.event_id, segment.message)
 
     def _is_stopped(self, now_us: int, gates: Gates, connection: Connection, side: int) -> bool:
-        """Whether a ``stage`` fault blocks one direction of a connection. If the stage drops
-        messages, the connection is reset only at its end, so the other direction keeps working."""
+        """Whether a ``stage`` fault (a scripted cut) blocks this direction of a connection. If so,
+        ``_unblock`` runs at the stage's end. A reset any sooner would stop the other direction
+        too."""
         sender, target = connection.pair.routes[side]
         if rule := gates.stopping(now_us, sender, target.instance):
             gates.waiting[connection, side] = partial(self._unblock, connection, side, rule)

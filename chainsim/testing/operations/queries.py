@@ -1,4 +1,9 @@
-"""Read-only queries on a cluster: its trace, message counters and validator states."""
+"""The read-only half of ``Cluster``, the simulated network that users drive step by step in tests.
+
+Tests call these methods to look at validators, messages, balances and the trace. They refer to a
+request by its *label*, a name that it gets when it is submitted. ``WrongUse`` reports a mistake in
+the test itself.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +48,7 @@ _LOSSES: Final = ("loss", "down", "overflow", "unknown", "coalesced", "disconnec
 
 
 class Standing(NamedTuple):
-    """The views and heights of the running validators, and what follows from them."""
+    """A snapshot of the running validators' views and heights, with the leader and quorum size."""
 
     statuses: dict[str, Status]
     leader: str
@@ -63,13 +68,14 @@ class Readings(GivesHints):
     _stepper: Stepper
     _labels: Labels
     _lost_pools: set[tuple[str, int]]
-    """Each validator and incarnation whose pool the test asked for while it was down."""
+    """The (validator, boot count) pairs for which ``waiting`` has warned that it is down."""
     _shown: Standing | None = None
-    """If set, the readings show this standing in place of the present one."""
+    """If set, views, heights, leader and quorum are read from this snapshot. It is set while a
+    test's wait condition is evaluated, so that the condition can't get ahead of the trace."""
 
     @property
     def _simulation(self) -> Simulation:
-        """The current simulation, which each replay replaces."""
+        """The current simulation. Replaying the test's operations creates a new one."""
         return self._stepper.simulation
 
     @property
@@ -121,7 +127,7 @@ class Readings(GivesHints):
     def sent(self) -> Counter[str]:
         """Messages sent so far, per receiver, by type."""
         protocol = self._simulation.context.protocol
-        types = () if protocol.opaque else tuple(protocol.types)  # a packet may have any kind
+        types = () if protocol.opaque else tuple(protocol.types)  # opaque: its types are unknown
         return counts(self._simulation.world.messages().sent, types)
 
     @property
@@ -189,7 +195,7 @@ class Readings(GivesHints):
         )
 
     def _warn_of_lost_pool(self, host: SimHost) -> None:
-        # A predicate asks after every event, so each stop of a validator warns only once.
+        # A test's wait condition is evaluated after every event, so warn only once per crash.
         stop = host.id, host.incarnation
         if stop in self._lost_pools or self._stepper.now_us < 0:  # then no node has started yet
             return
@@ -209,7 +215,7 @@ class Readings(GivesHints):
         ``WrongUse`` for an account or asset that doesn't exist there.
         """
         asset = asset or self._simulation.genesis.currency
-        ledger, later = self._longest(node)
+        ledger, later = self._latest_ledger(node)
         if ledger.get(kinds.ACCOUNT, account) is None:
             names = self._stepper.recording.live.planner.names
             with as_wrong_use():
@@ -232,13 +238,14 @@ class Readings(GivesHints):
         from chainsim.results.figures.money.shortfalls import statements_in
 
         simulation = self._simulation
-        ledger, later = self._longest(node)
+        ledger, later = self._latest_ledger(node)
         if later:  # they are executed on a copy, because reading must not change the run
             verifier, running = simulation.keys.scheme.verifier(), ledger
             ledger = Ledger(simulation.genesis, None, verifier, simulation.context.protocol)
             ledger.install(running.height, 0, *running.trees)
             for block in later:
-                # A block's time is at least its parent's, so it can stand in for that.
+                # The second argument should be the parent's time. The block's own time is never
+                # earlier, and gives the same result.
                 ledger.execute_block(block.header.height, block.header.time_us, block.batch)
         nodes = sorted(simulation.context.honest) if node is None else [self._id(node)]
         chain = max(map(self._stepper.history.ancestry, nodes), key=len)
@@ -247,15 +254,15 @@ class Readings(GivesHints):
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme
 
-    def _longest(self, node: str | None) -> tuple[Ledger, list[Block]]:
-        """The ledger of ``node`` or the longest honest one, and the blocks that follow it."""
+    def _latest_ledger(self, node: str | None) -> tuple[Ledger, list[Block]]:
+        """Return the ledger of ``node``, or else the most advanced honest one. Also return the
+        later blocks that this ledger lacks because the validator that executed them is down."""
         nodes = sorted(self._simulation.context.honest) if node is None else [self._id(node)]
         if not nodes:
             raise WrongUse("no validator is honest: choose a ledger with node=")
         longest = max(nodes, key=lambda id_: self._ledger(id_).height)
         ledger = self._ledger(longest)
         self._stepper.ledgers_read.add(longest)
-        # A validator that is down may have executed more blocks than those that run.
         later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
         return ledger, later
 
@@ -288,7 +295,7 @@ class Readings(GivesHints):
         return transcript(self._stepper.history.records)
 
     def _id(self, node: str) -> str:
-        """The id of the node that a name stands for now; an unknown name stays."""
+        """Resolve an alias to the id of the node that it means now. Unknown names are unchanged."""
         if node in self._simulation.world.network.hosts:
             return node
         return NodeNames.of(self._simulation.scenario).selector(str(node), self.primary)

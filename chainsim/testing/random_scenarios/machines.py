@@ -30,8 +30,11 @@ MIN_KBIT: Final = 32
 
 
 def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
-    """Give half of the scenarios random hardware, client settings and block size limits. The status
-    interval is raised to suit the slowest machine."""
+    """Give half of the scenarios random hardware, client settings and block size limits.
+
+    Payloads and periodic status messages are limited so that they don't overload the slowest
+    machine.
+    """
     if stream.chance(500_000):
         return scenario
     scenario = replace(

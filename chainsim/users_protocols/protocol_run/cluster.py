@@ -1,10 +1,12 @@
-"""Holds the nodes of a run, and carries out their actions. The subclass ``Kernel`` adds the steps
-that make them act.
+"""Holds the nodes of a lightweight run of a user's consensus protocol, and applies their effects.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *token* is a string that stands for a batch of requests. A *lie* is a
-forged message, a *twin* is a second copy of a Byzantine validator, and a *trial* tries events on a
-copy of a node.
+Such a run has no ledger and no clients. The subclass ``Kernel`` drives it one *step* at a time,
+such as a delivery or a time-out. Each step calls a node's handler, which returns *effects*: send a
+message, set a timer, write to disk, or report something to the ``Judge``, which checks safety.
+
+A *token* is a string that stands for a batch of requests. A *claim* is a fact that a node reports,
+such as its vote. A *lie* is a forged message, a *twin* is a second copy of a Byzantine validator,
+and a *trial* tries events on a copy of a node.
 """
 
 from __future__ import annotations
@@ -31,18 +33,19 @@ from scenarios.tables import schedule_spec as steps
 MAX_EVENTS: Final = 200_000
 MAX_ACTIONS: Final = 3 * limits.MAX_RECORDS
 MAX_KEPT_BYTES: Final = 2 * limits.MAX_TOTAL_BYTES
-"""A run ends after so many events, actions, or bytes of messages and claims. These limits bound the
-cost of a protocol that is busy without end, but stays within the limits of each node."""
+"""A run ends after so many events, effects (actions), or bytes of messages and claims. This stops a
+protocol that loops for ever without exceeding the limits of any single node."""
 ACTIONS_PER_EVENT: Final = 20
 BYTES_PER_EVENT: Final = 20_000
-"""The actions, and the bytes, that cost as much as one event. Usual handlers stay far below."""
+"""The actions, and the bytes, that count as one event in ``work``. Usual handlers stay far
+below."""
 
 Taken = tuple[type[steps.Step], int, Process, Any, int | None]
-"""A step's class, time, process, argument and ``crash_after``. A tuple is quick to make."""
+"""A recorded step: (class, time, process, argument, ``crash_after``). It is a tuple for speed."""
 
 
 class Cluster:
-    """The state of one run. Raises ``ChildFailure``."""
+    """The state of one run. Raises ``ChildFailure`` if the protocol's program fails."""
 
     def __init__(self, scenario: Scenario, byzantine: tuple[str, ...]) -> None:
         protocol = scenario.consensus.protocol
@@ -51,7 +54,7 @@ class Cluster:
         self.judge: Final = Judge(scenario, byzantine)
         self.ids: Final = self.judge.committee.ids
         self.is_piped: Final = command_of(protocol) is not None
-        """Whether the protocol is an external command, and no ``Node`` class."""
+        """Whether the protocol is an external command rather than a ``Node`` class."""
         self.program: Final[Program] = (
             PipeProgram(protocol) if self.is_piped else NodeProgram(protocol)
         )
@@ -64,28 +67,28 @@ class Cluster:
         self.trial_events = 0
         """The cost of all trials, in events. It has no effect on the run."""
         self.actions = 0
-        """The effects of all handlers, and the copies of their messages."""
+        """The number of effects of all handlers, plus one for each receiver of a message."""
         self.kept_bytes = 0
         """The size of all messages and claims so far, which the run keeps to its end."""
         self.written_bytes = 0
         """The size of all records so far, replaced ones included."""
         self.is_spent = False
-        """Whether the run must end, whatever its steps ask for."""
+        """Whether the run has exceeded a limit, and must end."""
         self.taken: Final[list[Taken]] = []
         self.sent: Final[list[Message]] = []
         """All messages so far, lies included."""
         self.started_timers: Final[list[tuple[int, int, Process, str]]] = []
         """The time, serial number, owner and name of new timers, until the caller clears them."""
         self.known: Final[dict[str, dict[Message, None]]] = {id_: {} for id_ in byzantine}
-        """The true messages that each Byzantine validator has sent or received, oldest first."""
+        """The genuine messages that each Byzantine validator has sent or received, oldest first."""
         self.tokens: Final[set[str]] = set()
-        """The valid tokens: the submitted ones, and those of liars."""
+        """The valid tokens: the submitted ones, and those that Byzantine validators made up."""
         self.log: Final[dict[int, str | None]] = {}
         """The token of the first honest decision at each index."""
         self.first_decisions: Final[list[tuple[Process, int]]] = []
         """The process and the number of the step of each of those decisions."""
         self.journal: list[log.Entry] | None = None
-        """Everything that happens, if the caller has put a list here."""
+        """A log of all that happens. It is kept only if the caller sets this to a list."""
         self._has_invariant: Final = self.program.has_invariant
         self.timers_set = 0
         self._instances = 0
@@ -106,7 +109,7 @@ class Cluster:
 
     @property
     def work(self) -> int:
-        """The events so far, or their equivalent if the handlers have done very much."""
+        """The run's cost in events. Unusually many actions or bytes count as more events."""
         size_bytes = self.kept_bytes + self.written_bytes
         return max(self.events, self.actions // ACTIONS_PER_EVENT, size_bytes // BYTES_PER_EVENT)
 
@@ -117,20 +120,21 @@ class Cluster:
         return has_restarted and not self.written_bytes and declared(self.scenario).has_disk
 
     def drop_records(self) -> None:
-        """Empty the disks of a run that an error has ended. The error's traceback keeps the run
-        alive, and its repetition would double the memory of disks that have overflowed."""
+        """Free the disks' memory after an error. The traceback keeps this run alive while it is
+        repeated, and its disks may be huge."""
         for process in self.processes.values():
             process.disk.records.clear()
 
     def _handle(self, process: Process, effects: Effects, crash_after: int | None) -> None:
-        """Carry out a handler's effects, and all that follows at once."""
+        """Carry out a handler's effects, then any instant disk syncs and messages to itself.
+        With ``crash_after``, crash the process after that many effects."""
         self.events += 1
         if self._has_invariant:
             self._test_invariant(process, effects)
         if not effects and crash_after is None and not process.disk.syncs:
             return
         disk = process.disk
-        actions_left = -1 if crash_after is None else crash_after
+        actions_left = -1 if crash_after is None else crash_after  # -1 never counts down to 0
         while True:
             self.actions += len(effects)
             for effect in effects:
@@ -203,9 +207,10 @@ class Cluster:
         elif process.id in message.to:
             process.loopback.append(message)
             message.to = tuple([id_ for id_ in message.to if id_ != process.id])
-        # A Node's port has checked its receivers.
+        # A ``Node`` class has checked the receivers already; an external command has not.
         if self.is_piped and not all(map(process.may_send_to, message.to)):
             return
+        # With ordered links, also append the message to the stream of each open connection.
         for id_ in message.to if process.links else ():
             stream = self.processes[id_].links.get(process.id)
             if stream is not None and id_ in process.links:
@@ -235,7 +240,7 @@ class Cluster:
             records = (effect.data,) if isinstance(effect, wire.Write) else effect.records
             for record in records:
                 self.written_bytes += len(record)
-            # The disks can fill up first, so that a node which never replaces a record is named.
+            # This limit exceeds that of all disks, so a full disk is reported first, with its node.
             if self.written_bytes > (len(self.processes) + 1) * limits.MAX_TOTAL_BYTES:
                 self.is_spent = True
         elif type(effect) is wire.Sync:
@@ -246,7 +251,8 @@ class Cluster:
             self._report(process, effect)
 
     def _report(self, process: Process, effect: wire.Effect) -> None:
-        """Apply the rules to a report, and let the judge check the facts of an honest node."""
+        """Handle a node's report, such as a decision, and pass an honest node's facts to the
+        judge."""
         logged = len(self.log)
         facts = process.report(effect)
         if type(effect) is wire.Leader:
@@ -290,12 +296,13 @@ class Cluster:
 
 
 def _digest_of(tokens: Container[str], token: str) -> bytes | None:
-    """Stands for the digest of a batch, whose first bytes a token is."""
+    """Return the stand-in for a batch's digest: the token's own bytes. None for an invalid
+    token."""
     return bytes.fromhex(token) if token in tokens else None
 
 
 def _in_flight(sent: list[Message]) -> Iterator[tuple[str, int]]:
-    """The sender and size of each copy that no step has delivered, as any later step still can."""
+    """Yield (sender, size) for each copy of a message that has not been delivered yet."""
     for message in sent:
         for _ in range(message.in_flight):
             yield message.id, len(message.payload)

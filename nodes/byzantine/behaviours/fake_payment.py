@@ -1,4 +1,7 @@
-"""A coalition keeps a payment out of the ledger, and tells the payer that it has succeeded."""
+"""A Byzantine behaviour: censor a payment, but tell the payer that it has succeeded.
+
+It is run by a *coalition*: validators that share their keys and keep the leadership among them.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ class FakePayment(Coalition):
     """
 
     NAME = "fake-payment"
-    DEED = "sent false confirmations"
+    DEED = "sent false confirmations"  # how reports describe the attack
     DEFAULT_TYPES = PAYMENTS
     STOPPED_BY = (31,)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Reply,)

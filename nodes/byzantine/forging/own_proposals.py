@@ -1,4 +1,8 @@
-"""Base class for Byzantine primaries that replace the batches they propose."""
+"""Base class for Byzantine primaries that replace the batches they propose.
+
+The attack wraps an honest node. It rewrites the node's outgoing messages (``rewrite``), and can add
+to its incoming events (``inbound``). Subclasses decide how the batch is altered (``proposed``).
+"""
 
 from __future__ import annotations
 
@@ -57,8 +61,9 @@ class OwnProposals(Rewriter):
         raise NotImplementedError
 
     def impersonate(self, request: Request, operation: bytes) -> Request:
-        """``request`` with another operation, signed with the attacker's key in the sender's name.
-        The envelope verifies (rule 3), so only the ledger can notice whose key it is."""
+        """Forge ``request`` with another operation, signed with the attacker's key. Consensus
+        checks the signature only against the key in the request, so only the ledger can notice the
+        fraud."""
         signer = self.attacker.signer
         forged = replace(request, operation=operation, public_key=signer.public_key, signature=b"")
         return signed(forged, signer)
@@ -84,6 +89,7 @@ class OwnProposals(Rewriter):
             yield Receive(event.now_us, shown)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        """Replace the node's proposal by the substitute and its votes. Drop its honest votes."""
         if message.sender != self.attacker.id:
             return [message]
         if isinstance(message, Proposal) and message.batch is not None:
@@ -106,7 +112,7 @@ class OwnProposals(Rewriter):
         proposal = attacker.sign(honest, digest=other.digest, batch=other)
         votes = attacker.votes_for(proposal)
         if attacker.protocol.proposal_votes and len(votes) > 1:
-            votes = votes[1:]  # the proposal stands for the first
+            votes = votes[1:]  # in PBFT, the primary's proposal counts as its PREPARE
         remember(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
         return self._substitutes[slot]
 

@@ -1,8 +1,8 @@
-"""Splits an accepted receipt into the deals that it settles, for statements and reports.
+"""Splits a successful transaction's receipt into single *deals*, for statements and reports.
 
 A receipt lists only *postings*: changes of single balances. One receipt may settle many bids or pay
-many holders, and this module groups its postings into one deal for each. It relies on the order of
-the postings, which is hashed and so is the same in all releases.
+many holders. This module groups its postings into one deal for each, such as "A sold 100 of bond X
+to B for 99 USD". It relies on the order of the postings, which is hashed and so never changes.
 
 The deals' ``changes`` add up to the postings. The exception is a netting of queued payments, which
 yields no deal because each payment has its own receipt. Reserving, freezing and pledging change no
@@ -29,7 +29,7 @@ SettledKind: TypeAlias = Literal[
 
 class SettledDeal(msgspec.Struct, frozen=True, gc=False):
     """A ``quantity`` of an asset that went from one account to another, and the ``cash`` that went
-    back. For income, the giver is the holder. Amounts are in minor units."""
+    back. In a coupon or redemption, the holder is the ``giver``. Amounts are in minor units."""
 
     kind: SettledKind
     giver: str
@@ -56,9 +56,10 @@ def settled_deals(
     *,
     is_move: bool = False,
 ) -> Iterator[SettledDeal]:
-    """Yields the deals of a receipt. A coupon or a redemption needs its ``series``, and the cash
-    account of each account that has one."""
-    step = step_of(type_name)
+    """Yields the deals of a receipt. A coupon or a redemption needs the terms of its bond
+    (``series``) and ``cash_accounts``, which maps accounts of securities to their cash accounts.
+    ``is_move`` marks an investor's change of custodian."""
+    step = step_of(type_name)  # the kind of deal that this type belongs to, and its effect on it
     match step.kind:
         case _ if is_move:
             yield from _one_way("move", postings)
@@ -104,8 +105,11 @@ def _one_way(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[Settled
 
 
 def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[SettledDeal]:
-    """Yield a trade, and each coupon that the seller passes on. The postings come in (debit,
-    credit) pairs: any reservations, the delivery, the payment, and then the coupons."""
+    """Yield a trade, and a "claim" for each coupon that the seller got but owes to the buyer.
+
+    The postings come in (debit, credit) pairs: any reservations, the delivery, the payment, and
+    then those coupons.
+    """
     pairs = zip(postings[::2], postings[1::2], strict=True)
     moves = [(debit, credit) for debit, credit in pairs if debit.account != credit.account]
     (sold, bought), (paid, received), *claims = moves
@@ -119,8 +123,9 @@ def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[Settl
 def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
     """Yield the deals of an auction's or offer's settlement.
 
-    Each filled bid or order has two postings of cash, and then one that mints or burns. Pairs of
-    postings may follow: the tax on a coupon that a late delivery missed, that coupon, and a refund.
+    Each filled bid or order has two postings of cash, and then one that mints or burns the bonds.
+    If the bonds were delivered so late that they missed a coupon, pairs of postings follow for its
+    tax and for the coupon itself. A last pair may refund unused cash.
     """
     remaining, series = deque(postings), ""
     while remaining:
@@ -139,7 +144,7 @@ def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
                 yield SettledDeal(
                     "buy-back", goods.account, first.account, *terms, orderer=goods.account
                 )
-        elif first.delta > 0:  # only tax is credited before it is debited
+        elif first.delta > 0:  # a tax pair, the only one whose credit comes first
             coupon = _missed_coupon(
                 "coupon", series, remaining.popleft(), remaining.popleft(), first.delta
             )
@@ -152,6 +157,7 @@ def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
 def _missed_coupon(
     kind: SettledKind, series: str, debit: Posting, credit: Posting, tax: int = 0
 ) -> SettledDeal:
+    """A coupon that is paid afterwards, to an account that got its bonds after the record date."""
     changes = _net((debit, credit))
     changes[debit.account, debit.asset] -= tax
     cash = credit.asset, credit.delta + tax, tax
@@ -180,8 +186,8 @@ def _income(
         if name.startswith("tax."):
             holder = name.removeprefix("tax.")
             taxes[cash_accounts.get(holder, holder)] += int(value)
-    # The first posting debits the issuer for all holders. The authority may be a holder too, so
-    # only its tax is taken out.
+    # The first posting debits the issuer for all holders. Any other debit of cash repays credit for
+    # which the bonds were pledged.
     holder_postings = list(postings[1:] if int(data["paid"]) else postings)
     repayments = [
         posting for posting in holder_postings if posting.asset == currency and posting.delta < 0
@@ -189,6 +195,7 @@ def _income(
     holder_postings = [
         posting for posting in holder_postings if posting.asset != currency or posting.delta > 0
     ]
+    # Cancel out the tax authority's receipt of tax. What remains is its income as a holder, if any.
     holder_postings.append(Posting(authority, currency, "free", -taxes.total()))
     by_payee: dict[str, list[Posting]] = defaultdict(list, {payee: [] for payee in taxes})
     payees = set(cash_accounts.values())

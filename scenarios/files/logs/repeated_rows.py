@@ -1,7 +1,8 @@
-"""Warns of the rows that a log repeats, as it does if two exports overlap.
+"""Warns of duplicate rows in an imported payment log, as when two exports overlap.
 
-Two payments may well agree in time, parties and amount, so a single row counts only if it shares
-a reference too. Without references, it takes a run of repeated rows that chance does not explain.
+Two genuine payments can have the same time, parties and amount. So a single row counts as a
+duplicate only if its reference (the payment's id) is repeated too. Rows without references count
+only if so many in succession are repeated that it can't be chance.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ from scenarios.values.money import parse_amount
 
 
 def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None:
-    """Report the ``rows``, converted from the table's records, that equal an earlier one."""
+    """Add a warning about duplicates to the file's summary, with an option that skips them.
+    ``rows`` are the converted records of ``table``."""
     summary = options.summary
     repeats = list(_repeats(rows, table))
     cause = "rows that equal an earlier row, reference included, are sent again: "
@@ -28,6 +30,7 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     if copies := [copy for copy in copied_runs(rows, table, "from") if copy[1] not in referenced]:
         repeats = sorted(repeats + copies, key=lambda repeat: repeat[1])
         cause = "a run of rows repeats earlier rows, as if exports overlap, and is sent again: "
+    # The user can confirm a row as genuine, with the option ``lines = { N = "record" }``.
     repeats = [repeat for repeat in repeats if options.lines.get(str(repeat[1])) != "record"]
     if not repeats:
         return
@@ -63,17 +66,17 @@ def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]
 
 
 def _references(table: Table) -> list[str]:
-    """Each record's reference, or "". Without such a column, an unread one stands in for it if it
-    tells all the different rows apart."""
+    """Return each record's reference, or "". If the table has no column of references, use instead
+    any unused column that has a different value for each distinct row."""
     records = table.records
     if "reference" in table.headers:
         return [
             record.cells["reference"].text if "reference" in record.cells else ""
             for record in records
         ]
-    different = len({record.row for record in records}) if table.unread else 0
+    distinct_rows = len({record.row for record in records}) if table.unread else 0
     for index in table.unread:
         cells = [record.at(index) for record in records]
-        if 1 < len(set(cells)) == different:
+        if 1 < len(set(cells)) == distinct_rows:
             return cells
     return [""] * len(records)

@@ -1,4 +1,4 @@
-"""Explains why a log's times can't be read, and suggests an option that makes them readable.
+"""Explains why the times in an imported payment log can't be read, and suggests a fix.
 
 A *setting* is such an option, like ``time_format = "unix"`` or ``timezone = "Asia/Karachi"``.
 ``clock_times.py`` passes in a function ``works`` that tries a setting on the whole table, so only
@@ -35,7 +35,7 @@ _DOTTED_CLOCK: Final = re.compile(r"(?<![\d.])([01]?\d|2[0-3])(\.[0-5]\d){1,2}$"
 
 
 class UnknownZone(FileError):
-    """A cell names a zone that is neither unique in the world nor the market's own."""
+    """A cell has a time zone's abbreviation that is unknown, or ambiguous like "IST"."""
 
     def __init__(self, name: str, cell: CellEntry, year: int) -> None:
         text = f"the time zone {quoted(name)} is unknown or ambiguous"
@@ -54,8 +54,8 @@ class NotATime(FileError):
 
 
 def with_colon(error: NotATime) -> FileError:
-    """The error for a cell such as "11.30", which may also be a number or a date. Its row is
-    likely sound, so the remedy corrects the cell. Any other error is returned as it is."""
+    """If the cell looks like "11.30", return an error that suggests writing "11:30". That is better
+    advice than to skip the row. Any other error is returned unchanged."""
     clock = _DOTTED_CLOCK.search(error.text)
     if clock is None:
         return error
@@ -69,7 +69,8 @@ def advised(
     market: tzinfo | None,
     works: Callable[[dict[str, Any]], bool],
 ) -> FileError:
-    """An error with the first setting that ``works`` for all the table's times, if there is one."""
+    """Extend ``error`` with the first setting that ``works``, or else with general advice.
+    ``market`` is the time zone of the simulated market, if known."""
     if isinstance(error, UnknownZone):
         settings = _zone_settings(error.name, error.year, error.column, table, market)
         otherwise = 'write offsets such as "+05:00" in its place, and set timezone'
@@ -100,8 +101,9 @@ def shift_of(
     market: tzinfo,
     works: Callable[[dict[str, Any]], bool],
 ) -> Shift:
-    """Describe the times whose zone ``name`` the market doesn't keep in that season, with the first
-    setting that ``works`` to read them as written."""
+    """Build the warning for times whose zone ``name`` is out of season, such as CET in July. They
+    were converted, but the author may have meant local time. So suggest a setting that reads them
+    unconverted."""
     cause = f"{market} does not keep {quoted(name)} on {use.day}, so such times are converted "
     cause += f"from {use.zone}, and times without a zone are not"
     for condition, setting in _zone_settings(name, use.day.year, use.cell.column, table, market):
@@ -112,7 +114,7 @@ def shift_of(
 
 
 def _layout_settings(text: str) -> Settings:
-    """The formats that a column may have whose first time, ``text``, is not understood."""
+    """Yield candidates for ``time_format``, given ``text``, a time that could not be parsed."""
     digits = text.partition(".")[0]
     if digits.isdigit() and len(digits) > 4:
         layouts = [layout for count, layout in _BY_DIGITS.items() if count == max(6, len(digits))]
@@ -125,12 +127,15 @@ def _layout_settings(text: str) -> Settings:
 def _zone_settings(
     name: str, year: int, column: int, table: Table, market: tzinfo | None
 ) -> Settings:
-    """The options for a log with the unknown zone ``name`` in a ``column``, counted from 1."""
+    """Yield candidate settings for a log whose ``column`` (from 1) has the unknown zone ``name``.
+
+    First try the zones with that abbreviation, preferably *home* zones: those of the countries
+    whose currencies the log uses. Then try to ignore the abbreviation.
+    """
     if market is None:
         called = zones_called(name, year)
-        for zone in [
-            candidate for candidate in called if is_home_zone(candidate, table.codes)
-        ] or called:
+        home_zones = [zone for zone in called if is_home_zone(zone, table.codes)]
+        for zone in home_zones or called:
             yield "name the market's zone; for example", {"timezone": zone}
     elif not is_home_zone(str(market), table.codes):
         for zone in zones_called(name, year):
@@ -143,6 +148,6 @@ def _zone_settings(
             yield as_written, {"time_format": f"{day}{clock}{gap}{name}"}
     elif column and all(cell.text == name for cell in zones):
         header = table.headers["zone"]
-        # The column may be read for its header, or because the option meanings names it.
+        # Stop reading the column of zones. Which option does so depends on how it was selected.
         yield as_written, {"ignore": [header]}
         yield as_written, {"meanings": {header: IGNORE}}

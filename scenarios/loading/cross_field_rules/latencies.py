@@ -2,6 +2,9 @@
 
 The latency is one distribution for all links, or a *matrix* with a value for each pair of cities. A
 matrix must cover every city in which a node or a party is placed.
+
+The scenario may have other errors already. ``whole(value)`` says that a value was parsed without
+any, and ``entries`` yields the (path, item) pairs of a list.
 """
 
 from __future__ import annotations
@@ -37,20 +40,21 @@ MAX_CITIES: Final = 50
 
 def latency_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
     """Report an invalid ``network.latency``, and the cities in use that it doesn't cover."""
-    yield from _cities(scenario)
-    yield from _latency(scenario)
+    yield from _city_problems(scenario)
+    yield from _bad_values(scenario)
     yield from _missing_pairs(scenario, has_clients=has_clients)
 
 
 def valid_matrix(scenario: Scenario) -> CityMatrix | None:
     """The latencies between cities; None if ``network.latency`` is invalid or no matrix."""
     latency = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and whole(latency) and not list(_latency(scenario)):
+    if isinstance(latency, MatrixLatency) and whole(latency) and not list(_bad_values(scenario)):
         return own_matrix(latency)[0]
     return city_matrix(latency) if isinstance(latency, str) and latency in matrix_names() else None
 
 
-def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
+def _city_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report an unknown matrix name, and each node or party in a city that the matrix lacks."""
     latency = scenario.network.latency
     if isinstance(latency, str) and latency not in matrix_names():
         others = 'write a duration like "50ms", a table with a kind, or the name of a data file'
@@ -60,24 +64,24 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
     matrix = valid_matrix(scenario)
     if matrix is None:
         return
-    placed: dict[str, object] = dict(entries("cities", scenario.cities, str))
+    placed: dict[str, object] = dict(entries("cities", scenario.cities, str))  # path -> city
     cities = [*placed.values()]
     for field, nodes in (("validators", scenario.validators), ("observers", scenario.observers)):
         unplaced = []
         for path, node in entries(field, nodes, Validator):
             if field == "validators" and node.city in cities:
-                continue  # it may have come from ``cities``, which gets the error
+                continue  # the top-level list ``cities`` has this city, and is checked instead
             if node.city == DEFAULT_NODE_CITY and node.city not in (*matrix.cities, *cities):
                 unplaced.append(path)
             else:
                 placed[f"{path}.city"] = node.city
         if unplaced:
-            yield ScenarioError(f"{unplaced[0]}.city", _unplaced(field, matrix))
+            yield ScenarioError(f"{unplaced[0]}.city", _no_city_message(field, matrix))
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
         placed[f"{path}.city"] = party.city
     for path, _, standby in stated_standbys(scenario):
         placed[f"{path}.city"] = standby.city
-    if scenario.meanings.stated_cities:
+    if scenario.meanings.stated_cities:  # from schema 4 on, groups of investors are checked too
         for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
             placed[f"{path}.city"] = crowd.city
     yield from _unknown_cities(
@@ -86,7 +90,8 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
-    """Report the cities, by path, that the matrix lacks. One error shows how to define them all."""
+    """Report each city in ``placed`` (path -> city) that the matrix lacks. The first error that is
+    no likely typo also shows the TOML lines of a matrix with all these cities."""
     remedy = "; for other cities, set network.latency to a constant or to your own matrix"
     lines = matrix_lines(list(dict.fromkeys(placed.values())), matrix)
     for path, city in placed.items():
@@ -100,7 +105,7 @@ def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[Scen
         yield ScenarioError(path, message, has_lines="\n" in hint)
 
 
-def _unplaced(field: str, matrix: CityMatrix) -> str:
+def _no_city_message(field: str, matrix: CityMatrix) -> str:
     """The error for nodes without a city, if the latency matrix lacks the default city."""
     pair = next(
         (cities for cities in matrix.one_ways_us if cities[0] != cities[1]), matrix.cities[:1]
@@ -112,8 +117,9 @@ def _unplaced(field: str, matrix: CityMatrix) -> str:
     return f"{text}; {remedy}; its cities are {listed(matrix.cities, MAX_CITIES)}"
 
 
-def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
-    """The cities of ledger nodes with the largest round trip; they may be the same."""
+def _furthest_pair(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
+    """The two cities of ledger nodes that have the largest round trip; they may be the same
+    city."""
     used = {node.city for node in all_ledger_nodes(scenario)}
     for _, holder, standby in stated_standbys(scenario):
         if isinstance(holder, Validator):
@@ -124,10 +130,11 @@ def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
 
 
 def largest_round_trip_us(scenario: Scenario) -> int:
-    """The largest round trip between ledger nodes, without jitter; a tail value if it is random."""
+    """The largest round trip between ledger nodes, without jitter. For a random latency, this is a
+    value that is rarely exceeded, such as the 99th percentile."""
     matrix = valid_matrix(scenario)
     if matrix is not None:
-        pair = _furthest(scenario, matrix)
+        pair = _furthest_pair(scenario, matrix)
         return matrix.round_trip_us(*pair) if pair else 0
     latency: Any = scenario.network.latency
     if isinstance(latency, str | MatrixLatency) or not whole(latency):
@@ -147,17 +154,18 @@ def status_interval_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     settings = scenario.consensus
     round_trip = largest_round_trip_us(scenario) * (PPM + scenario.network.jitter) // PPM
     if 0 < settings.status_interval <= 2 * round_trip:
-        wanted = f"expected more than twice the largest round trip (2 x {round_trip // 1000} ms)"
+        expected = f"expected more than twice the largest round trip (2 x {round_trip // 1000} ms)"
         got = f"got {settings.status_interval // 1000} ms"
-        if (matrix := valid_matrix(scenario)) and (pair := _furthest(scenario, matrix)):
+        if (matrix := valid_matrix(scenario)) and (pair := _furthest_pair(scenario, matrix)):
             other = "itself" if pair[0] == pair[1] else pair[1]
             got += f"; in network.latency, the round trip from {pair[0]} to {other} is "
             got += f"{matrix.round_trip_us(*pair) / 1000:,.0f} ms before jitter; raise the "
             got += "interval, or correct that latency"
-        yield ScenarioError("consensus.status_interval", f"{wanted}, {got}")
+        yield ScenarioError("consensus.status_interval", f"{expected}, {got}")
 
 
-def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
+def _bad_values(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report an invalid custom matrix, or a distribution whose parameters contradict each other."""
     latency: Any = scenario.network.latency
     if isinstance(latency, MatrixLatency) and whole(latency):
         try:

@@ -25,7 +25,7 @@ def reliability_problems(
     that are already reported.
     """
     table = scenario.reliability
-    if table is None or not whole(table):
+    if table is None or not whole(table):  # values that failed to parse are reported elsewhere
         return
     nodes = ledger_nodes(scenario)
     known: dict[Kind, Collection[str] | None] = {
@@ -37,11 +37,12 @@ def reliability_problems(
     for kind, plural in OVERRIDES.items():
         default = getattr(table, kind)
         if default is not None:
-            errors += _times(f"reliability.{kind}", default, default)
+            errors += _errors(f"reliability.{kind}", default, default)
         for name, times in table.overrides(kind).items():
             path = join(f"reliability.{plural}", name)
-            errors += _times(path, times, default or times)
+            errors += _errors(path, times, default or times)
             names = known[kind]
+            # Validators that ``chainsim seats --add`` adds later are not in the scenario yet.
             if names is not None and not (kind == "validator" and name.startswith(ADDED_PREFIX)):
                 errors += unknown(path, kind, name, names)
     yield from (error for error in errors if error.path not in invalid)
@@ -51,12 +52,13 @@ def reliability_problems(
         yield ScenarioError("reliability", f"expected failure and repair times, like {example}")
 
 
-def _times(path: str, own: FailureTimes, default: FailureTimes) -> Iterator[ScenarioError]:
-    """Report a time of zero, and a missing time in a table that has no other ``default``."""
+def _errors(path: str, times: FailureTimes, default: FailureTimes) -> Iterator[ScenarioError]:
+    """Report times of zero. Also report missing times, unless ``default`` is another table that can
+    supply them."""
     for field, example in (("mtbf", "90d"), ("mttr", "4h")):
-        if getattr(own, field) == 0:
+        if getattr(times, field) == 0:
             yield ScenarioError(f"{path}.{field}", "expected a duration above zero")
-        elif getattr(own, field) is None and own is default:
+        elif getattr(times, field) is None and times is default:
             yield ScenarioError(
                 f"{path}.{field}", f'missing; expected a duration, like "{example}"'
             )

@@ -1,7 +1,8 @@
 """Validates a scenario's ``[schedule]``, which runs a user's protocol without ledger and clients.
 
-The schedule lists each event of the run, such as a delivery, a time-out or a restart. A Byzantine
-validator has a *twin*, a second copy whose name ends in ``TWIN``.
+Its *steps* list each event of the run, such as a delivery, a time-out or a restart. A Byzantine
+validator has a *twin*, a second copy with which it can equivocate, whose name ends in ``TWIN``. It
+can also forge a message (``Lie``), or restart without its disk (``amnesia``).
 """
 
 from __future__ import annotations
@@ -21,8 +22,9 @@ from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, St
 
 
 def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report what a run of the protocol alone can't have, and steps that name no node."""
+    """Report settings that can't be combined with a schedule, and steps with invalid nodes."""
     schedule = scenario.schedule
+    # ``whole`` is false for values that failed to parse, which are reported elsewhere.
     if schedule is None or not whole((schedule, scenario.consensus.protocol, scenario.expect)):
         return
     if not is_external(scenario.consensus.protocol):

@@ -1,8 +1,9 @@
 """Lengthens a run so that it outlasts the faults that ``--fault`` adds, and the load of ``--rate``.
 
-The *load* is the steady stream of transactions that a workload sends. In an *open-ended* shipped
-scenario, such as ``sandbox``, it is continued around each added fault. Other scenarios keep their
-planned transactions (``plan_until``), and only get more time.
+The *load* is the steady stream of transactions that a workload sends. An *open-ended* scenario,
+such as the built-in ``sandbox``, is meant for experiments, so its load is continued around each
+added fault. Other scenarios only get more time; ``plan_until`` keeps their transactions as they
+were.
 """
 
 from __future__ import annotations
@@ -33,10 +34,11 @@ def fit(
     is_open_ended: bool,
     may_extend: bool,
 ) -> Scenario:
-    """Let the run outlast the added faults, and ``load_end_us`` unless that is 0.
+    """Return the scenario, lengthened to outlast the added faults and the load.
 
-    ``may_extend`` is false if the user has set the duration. ``lengthened_from`` in the result
-    keeps the duration that the file stated.
+    ``changes`` records what the command line has added. ``load_end_us`` is when the added load
+    ends, or 0. ``may_extend`` is false if the user has set the duration. ``lengthened_from`` in the
+    result keeps the duration that the file stated.
     """
     moments: list[int] = []
     needed_us = 0
@@ -52,10 +54,10 @@ def fit(
             needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
             if not is_open_ended and start_us >= scenario.duration:
                 changes.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
-    if not may_extend:  # The user has chosen the window, perhaps anew for a saved run.
+    if not may_extend:  # the user's duration also overrides any earlier lengthening
         scenario = replace(scenario, lengthened_from=None)
     elif needed_us > scenario.duration:
-        if not is_open_ended:  # a longer run must not plan other business
+        if not is_open_ended:  # don't let the workloads fill the extra time
             scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
         stated_us = scenario.lengthened_from or scenario.duration
         scenario = replace(scenario, duration=needed_us, lengthened_from=stated_us)
@@ -65,7 +67,7 @@ def fit(
 
 
 def covering(scenario: Scenario, load_end_us: int) -> Scenario:
-    """Let the time that is planned and measured include the whole load."""
+    """Raise the duration, and ``plan_until`` and ``lengthened_from`` if set, to ``load_end_us``."""
     plan_until, stated_us = scenario.plan_until, scenario.lengthened_from
     return replace(
         scenario,
@@ -76,10 +78,10 @@ def covering(scenario: Scenario, load_end_us: int) -> Scenario:
 
 
 def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:
-    """Warn of a limit on uptime if an added fault may dilute that figure.
+    """Warn if the scenario expects a minimum uptime, and an added fault may inflate that figure.
 
-    This concerns runs that are measured only until their last event: a late fault lengthens the
-    measured time, even if it lies within the duration.
+    Before schema 6, a run with shortened days is measured only until its last event. A late fault
+    makes that time longer, so the scenario's own outages become a smaller share of it.
     """
     has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
     if changes.lines and scenario.faults[1:] and not has_fixed_end:
@@ -92,9 +94,10 @@ def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]
 
 
 def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
-    """Continue the load past each moment. It pauses in long gaps, which then simulate quickly."""
+    """Add load around each of ``moments``. Long gaps between them stay idle, to simulate
+    quickly."""
     first = market.workload[0] if market.workload else None
-    if not isinstance(first, Steady):  # replaced with --set
+    if not isinstance(first, Steady):  # the user has replaced the workload with --set
         return market
     loads, stop_us = [first], first.stop
     for at_us in sorted(moment for moment in moments if moment < market.duration):

@@ -1,11 +1,13 @@
 """The last stage of loading: reports whatever a user should know about a valid scenario.
 
 That is: notes on the command's options, a summary of each data file that was read, and the results
-of the rules in ``WARNINGS``. A *shipped* scenario is one that comes with chainsim.
+of the rules in ``WARNINGS``. A *shipped* scenario is one that comes with chainsim. A ``Valid``
+holds the scenario and the results of earlier stages: ``read`` (the file and the command's
+overrides) and ``expanded`` (the document with its shorthands and data files expanded).
 
-A new rule in ``WARNINGS`` yields ``AdviceText``, and a reader of data files gives new advice with
-``FileSummary.recommend``. Plain strings and ``Advisory`` are the warnings of earlier releases,
-which users may treat as errors.
+Users may treat warnings (plain strings and ``Advisory``) as errors, so a new warning could break
+their programs. New rules must therefore yield ``AdviceText``, which never fails a program. Readers
+of data files use ``FileSummary.recommend`` for the same purpose.
 """
 
 from __future__ import annotations
@@ -74,6 +76,7 @@ def warn(valid: Valid, report: Report) -> None:
     for note in valid.read.by_hand.notes:
         report(Note(note))
     report_as_written(valid.read.lost_cities)
+    # Keep each warning about data files in its place between the files' summaries.
     report_as_written(data_files.warnings_after(0))
     for count, summary in enumerate(data_files.summaries, start=1):
         report(summary)
@@ -84,8 +87,9 @@ def warn(valid: Valid, report: Report) -> None:
 
 
 def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> None:
-    """Add to the data files' summaries what depends on the whole scenario: where a log's rows fall
-    in the run, which closing days a calendar may lack, and the warnings about the run's dates."""
+    """Add the remarks to the data files' summaries that need the whole scenario: when in the run
+    a payment log's rows fall, which holidays a calendar may lack, and warnings about the run's
+    dates."""
     if not summaries:
         return
     by_field = {summary.field: summary for summary in summaries}
@@ -100,8 +104,8 @@ def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> Non
 
 
 def _loosely_matched_names(valid: Valid) -> Iterator[str]:
-    """Warn of names in a log's inline rows that match a party only approximately. For rows from a
-    data file, the file's summary does that."""
+    """Warn if a payment log that is written in the scenario has names that match a party only
+    approximately. A log from a data file gets this warning in the file's summary."""
     for index, workload in enumerate(valid.scenario.workload):
         path = f"workload[{index}].rows"
         if not isinstance(workload, Log) or path in valid.expanded.data_files.fields:
@@ -122,7 +126,7 @@ def _high_loss(valid: Valid) -> Iterator[str]:
     if loss_ppm <= MAX_USUAL_LOSS_PPM:
         return
     origin = valid.read.origin("network.loss")
-    if origin and origin.is_in_run_folder:  # A run saves a number, whatever its user wrote.
+    if origin and origin.is_in_run_folder:  # a saved copy has a number even if the user wrote "30%"
         return
     loss = valid.read.document["network"]["loss"]
     if not isinstance(loss, str):
@@ -158,7 +162,7 @@ def _prices(valid: Valid) -> Iterable[str]:
 
 
 def _opening_holdings(valid: Valid) -> Iterator[str]:
-    # A user can't act on advice about a shipped genesis.
+    """Warn of doubtful opening holdings, unless they are from an unchanged shipped scenario."""
     is_changed = any(path.startswith("genesis") for path in valid.read.overridden)
     if is_changed or not valid.read.source.is_shipped:
         yield from holding_warnings(valid.scenario)
@@ -167,7 +171,8 @@ def _opening_holdings(valid: Valid) -> Iterator[str]:
 
 
 def _short_days(valid: Valid) -> Iterable[str]:
-    """Warn of clock times in a scenario whose days, by an old default, are shorter than 24 h."""
+    """Warn if the user writes clock times, but leaves the length of a day at the default of older
+    schemas, which is less than 24 hours."""
     if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
         return ()
     read = valid.read
@@ -177,9 +182,9 @@ def _short_days(valid: Valid) -> Iterable[str]:
 
 
 def _backlog(valid: Valid) -> Iterator[str]:
-    # A user can't act on advice about a shipped scenario's own schema, workloads and faults.
-    business = ("schema", "workload", "faults", FAULT)
-    is_changed = any(path.startswith(business) for path in valid.read.overridden)
+    """Warn of a likely backlog, unless the load is that of an unchanged shipped scenario."""
+    load_paths = ("schema", "workload", "faults", FAULT)
+    is_changed = any(path.startswith(load_paths) for path in valid.read.overridden)
     if is_changed or not valid.read.source.is_shipped:
         yield from backlog_warnings(valid.scenario)
 

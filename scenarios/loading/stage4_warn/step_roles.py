@@ -1,11 +1,15 @@
-"""Warns of verbs (a scenario's actions, such as ``sell``) that their parties' roles never allow.
+"""Warns of actions in a scenario that can never succeed, because a party has the wrong role.
 
-Senders and co-signers are checked against the ledger's table of access. Four further rules are in
-the ledger's handlers: custodians register only investors and authorities all others, only its
-issuer offers a series, the ministry trades no debt, and a trade has two sides. Licences and the
-validator set change during a run, so they are not judged here.
+An action (*verb*), such as ``sell``, consists of transactions (*steps*). The sender and co-signers
+of each are checked against the ledger's access table (``row_for``), and against four further rules:
 
-Ledger roles: ``pvara`` is the licensor, ``sbp`` the central bank, and ``mof`` the ministry.
+- Custodians may register only investors; other parties are registered by an authority.
+- Only the issuer may offer a series of bonds.
+- The ministry of finance may not trade debt.
+- A party can't trade with itself.
+
+Licences and the validator set change during a run, so they are not judged here. Among the roles,
+``pvara`` is the licensing authority, ``sbp`` the central bank, and ``mof`` the ministry of finance.
 """
 
 from __future__ import annotations
@@ -47,7 +51,7 @@ def role_warnings(context: Context, names: Names, plan: Iterable[Submission]) ->
         spec = verb.spec
         if spec.expect_code is not None or spec.admit or spec.expel:
             continue
-        # A repetition sends nothing, and has the outcome of the first verb with its reference.
+        # A verb that repeats the idempotency key of ``verb.first`` shares that verb's outcome.
         sent = steps[verb.first] if verb.first and not verb.is_conflict else own_steps
         if problem := next(roles.problems(sent), ""):
             yield Advisory(
@@ -64,10 +68,10 @@ class _Roles:
 
     def problems(self, steps: list[Submission]) -> Iterator[str]:
         """Yield what the roles forbid in the steps of one verb, the most basic cause first."""
-        for check in (self._sender, self._terms, self._cosigner):
+        for check in (self._sender_problem, self._terms_problem, self._cosigner_problem):
             yield from filter(None, map(check, steps))
 
-    def _sender(self, step: Submission) -> str:
+    def _sender_problem(self, step: Submission) -> str:
         """The reason why a step's sender may not send it; empty if it may."""
         role = self._names.roles[step.party]
         if self._may_send(role, step.type) or self._may_mint(step):
@@ -78,6 +82,8 @@ class _Roles:
         return f"{self._party(step.party)} may not send {step.type}; {self._only(allowed)}"
 
     def _may_send(self, role: str, type_: str) -> bool:
+        """Whether the role may send this type under any version of the rules that the run
+        reaches."""
         row = row_for(type_, role)
         if row is None:
             return False
@@ -95,8 +101,8 @@ class _Roles:
             (grant.party, grant.limit.asset) == (step.party, body.amount.asset) for grant in grants
         )
 
-    def _terms(self, step: Submission) -> str:
-        """The reason why one of the handlers' four rules forbids a step; empty if none does."""
+    def _terms_problem(self, step: Submission) -> str:
+        """The reason why one of the four rules above forbids a step; empty if none does."""
         names = self._names
         match body_of(step):
             case tx.PartyRegister(role=role) if role != "investor":
@@ -118,7 +124,7 @@ class _Roles:
                         return f"{self._party(side)} may not trade debt; {self._only(traders)}"
         return ""
 
-    def _cosigner(self, step: Submission) -> str:
+    def _cosigner_problem(self, step: Submission) -> str:
         """The reason why a step's co-signers won't do; empty if they will."""
         row = row_for(step.type, self._names.roles[step.party])
         # The planner itself supplies the co-signers that the table doesn't name by role.

@@ -2,7 +2,7 @@
 
 It works on the *document*, the parsed TOML, in which a *path* such as ``workload[0].start`` names a
 value. The scenario's timetable says when each business day begins. A *bare* clock time, such as
-``"09:30"`` without a date, is on the first day.
+``"09:30"`` without a date, is on the first day. A *step* is one timed action in a workload's list.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
 _BEGINNINGS: Final = ("at", "start", "opens")
-"""The fields in which a date alone means that day's opening."""
+"""The fields that say when something begins. There, a date without a clock time is allowed."""
 
 
 class TimeNotation:
@@ -49,7 +49,8 @@ class TimeNotation:
         """Path -> the clock time that the document gives there without a date."""
 
     def plain(self, value: Any, path: str) -> Any:
-        """A date or clock time as a duration since the start. Raises ``UnitError``."""
+        """Convert a date or clock time to a duration since the start, such as "90m". Return any
+        other value unchanged. Raises ``UnitError``."""
         first_day = None
         if is_bare_clock(value):
             first_day = self._valid_timetable().first
@@ -70,22 +71,26 @@ class TimeNotation:
     def bare_clock_problems(
         self, scenario: Scenario, written_path: Callable[[str], str]
     ) -> Iterator[ScenarioError]:
-        """Report each bare clock time in a step that is on a later day, or is listed after such a
-        step. The time would be on the first day, but reads as if it were on the later one."""
+        """Report bare clock times that mislead the reader.
+
+        In a list of steps, ``"09:30"`` after a step on day 2 reads as day 2, but means day 1. So a
+        bare time is an error from the list's first step on a later day onwards. ``written_path``
+        converts a path in the loaded scenario to the path in the user's file.
+        """
         days = self._timetable if self._bare_clocks else None
         if days is None:
             return
-        # The loader may have split one array of steps between a script and a `verbs` workload, so
-        # steps are grouped by the array as written: array -> (index, day) of its first later step.
+        # The loader may split one list of steps into two workloads, so group by the list as
+        # written. List -> (index, date) of its first step that is after the first day.
         first_later: dict[str, tuple[int, datetime.date]] = {}
         for path, at_us in _step_times(scenario):
             if (day := days.date_at(at_us)) > days.first:
-                array, index = _place_of(written_path(path))
+                array, index = _array_and_index(written_path(path))
                 first_later[array] = min((index, day), first_later.get(array, (index, day)))
         for path, clock in self._bare_clocks.items():
             if ".steps[" not in path:
                 continue
-            array, index = _place_of(written_path(path))
+            array, index = _array_and_index(written_path(path))
             if array in first_later and first_later[array][0] <= index:
                 number, day = first_later[array]
                 later = f"{array}[{number}] is on {day}"
@@ -101,7 +106,8 @@ class TimeNotation:
                 yield path
 
     def _opening_for(self, path: str) -> str:
-        """The clock time that a date alone has at ``path``; empty unless something begins there."""
+        """The clock time to assume for a date without one at ``path``: midnight for the start of a
+        business day, and otherwise the market's opening. Empty if the field needs a clock time."""
         if path.rpartition(".")[2] not in _BEGINNINGS:
             return ""
         calendar = table_at(self._document, "calendar")
@@ -109,7 +115,7 @@ class TimeNotation:
             return MIDNIGHT
         try:
             parse_hours(calendar.get("hours"))
-        except UnitError:  # there are none, or the conversion reports them
+        except UnitError:  # the hours are missing, or invalid and reported later
             return MIDNIGHT
         return str(calendar["hours"]).partition("-")[0].strip()
 
@@ -119,6 +125,8 @@ class TimeNotation:
         return self._timetable
 
     def _time_of(self, moment: datetime.datetime, path: str) -> int:
+        """Convert ``moment`` to microseconds since the start. Raises ``UnitError`` if the field at
+        ``path`` can't have that time, as when a transaction is sent on a holiday."""
         timetable = self._valid_timetable()
         if path in self._openings:
             day = self._openings[path] or timetable.first
@@ -129,6 +137,7 @@ class TimeNotation:
             problem = timetable.closed_day_problem(day)
             if path in self._sending_times:
                 raise UnitError(problem)
+            # Before schema 3, a run with 24-hour days skips closed days, so they have no time.
             if timetable.is_real and not isinstance(timetable, RealWeeks):
                 remedy = "set schema = 3 to simulate weekends and holidays"
                 raise UnitError(f"{problem} unless you {remedy}")
@@ -178,7 +187,7 @@ def _step_times(scenario: Scenario) -> Iterator[tuple[str, int]]:
                     yield f"{path}.steps[{index}]", at_us
 
 
-def _place_of(path: str) -> tuple[str, int]:
+def _array_and_index(path: str) -> tuple[str, int]:
     """The array and the index of the step to which a path leads."""
     owner, _, rest = path.partition("steps[")
     return f"{owner}steps", int(rest.partition("]")[0])

@@ -4,6 +4,9 @@ A *behaviour* is a named way to misbehave, such as ``silent`` or ``wrong-field``
 says how often it is drawn and which of its options vary. A *change* names one alteration of a
 message field, such as "prepare.view=next". A *coalition* is a group of Byzantine validators that
 share their keys. ``draw.budget`` is the number of validators that may still become Byzantine.
+
+``draw.stream``, ``draw.rare`` and ``draw.later`` are independent random streams. Uncommon
+behaviours use the last two, so that they don't change what the main stream draws for a seed.
 """
 
 from __future__ import annotations
@@ -43,12 +46,12 @@ RARE_CHANCE: Final = 50_000
 SOMETIMES_CHANCE: Final = 200_000
 """Probability (ppm) that a behaviour that is drawn ``SOMETIMES`` replaces the main one."""
 COALITIONS: Final = 100_000
-"""The chance (ppm) that several Byzantine validators form a coalition, for each kind of one."""
+"""Probability (ppm), per eligible behaviour, that the Byzantine validators form a coalition."""
 
 SINGLE_CHANGE: Final = 500_000
 """Probability (ppm) that an equivocator or replayer makes only one kind of change."""
 SINGLE: Final = 400_000
-"""The chance (ppm) that a Byzantine validator also sends messages with one wrong field."""
+"""Probability (ppm) that a Byzantine validator also sends messages with one wrong field."""
 USURPS: Final = 150_000
 """Probability (ppm) that a Byzantine validator also announces views that it doesn't lead."""
 FORGES: Final = 500_000
@@ -78,7 +81,8 @@ IGNORED_TYPES: Final = tuple(
         BalanceProof,
     )
 )
-"""Messages of clients and observers, and answers to observers: validators don't listen to them."""
+"""The message types that are not worth altering, because they concern only clients and
+observers."""
 
 
 def draw_hostile(draw: Draw) -> list[Fault]:
@@ -95,18 +99,18 @@ def draw_hostile(draw: Draw) -> list[Fault]:
 
 
 def draw_attack(draw: Draw, behaviour: str) -> list[Fault]:
-    """Like ``draw_hostile``, but the first Byzantine validator has ``behaviour``. If that can be
-    shared, the whole budget may go to a coalition."""
+    """Like ``draw_hostile``, but the first Byzantine validator has ``behaviour``. If that works
+    with shared keys, all Byzantine validators may run it as a coalition."""
     if draw.budget < 1:
         return []
     traits = traits_of(behaviour)
     needs_coalition = traits.SAMPLING.drawn is Drawn.IN_COALITION
     if draw.budget > 1 and traits.SHARES_KEYS and (needs_coalition or draw.stream.chance(PPM // 2)):
-        members = [draw.make_byzantine(_leading(draw, behaviour))["node"]]
+        members = [draw.make_byzantine(_eligible(draw, behaviour))["node"]]
         members += [draw.make_byzantine()["node"] for _ in range(draw.budget)]
         return [ByzantineFault(nodes=draw.ordered(members), behaviour=behaviour)]
     others = draw.stream.below(draw.budget)
-    id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
+    id_ = draw.make_byzantine(_eligible(draw, behaviour))["node"]
     return [draw_behaviour(draw, behaviour, id_), *(_byzantine(draw) for _ in range(others))]
 
 
@@ -114,7 +118,8 @@ def coalition_behaviours(model: FaultModel, protocol: Declaration) -> tuple[str,
     """The behaviours that all Byzantine validators may have together, with shared keys."""
     allowed = behaviours_of(model)
     fitting = possible(allowed, protocol)
-    if drawn_as(Drawn.SOMETIMES, allowed):  # otherwise the user has asked for particular others
+    # Add the behaviours that only coalitions have, unless the user has narrowed the choice.
+    if drawn_as(Drawn.SOMETIMES, allowed):
         fitting += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
     return tuple(name for name in fitting if traits_of(name).SHARES_KEYS)
 
@@ -127,11 +132,10 @@ def _byzantine(draw: Draw) -> Fault:
     main = drawn_as(Drawn.USUALLY, known) or (*rare, *occasional) or known
     weighted = [name for name in main for _ in range(traits_of(name).SAMPLING.weight)]
     behaviour = draw.stream.pick(weighted)
-    id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
+    id_ = draw.make_byzantine(_eligible(draw, behaviour))["node"]
     # An occasional behaviour gets random options only from its own stream, below.
     options = {} if behaviour in occasional else _options(draw, draw.stream, behaviour, id_)
-    # Rarer behaviours replace the first choice. They have their own streams, and so shift no other
-    # draw.
+    # A rare or occasional behaviour may replace the first choice.
     if rare and draw.rare.chance(RARE_CHANCE):
         behaviour = draw.rare.pick(rare)
         options = _options(draw, draw.rare, behaviour, id_)
@@ -166,9 +170,9 @@ def _options(draw: Draw, stream: Stream, behaviour: str, id_: str) -> dict[str, 
     return options
 
 
-def _leading(draw: Draw, behaviour: str) -> tuple[str, ...]:
-    """Return candidates for a Byzantine validator: half of the time the first primaries, since most
-    attacks need that role."""
+def _eligible(draw: Draw, behaviour: str) -> tuple[str, ...]:
+    """Return the validators from which to pick an attacker. Half of the time these are the first
+    primaries, since most attacks need that role, and otherwise all validators."""
     if not draw.stream.chance(500_000):
         return draw.cast.ids
     return draw.cast.leaders[traits_of(behaviour).SAMPLING.first_view : draw.cast.f + 2]
@@ -214,7 +218,8 @@ def with_minimal_deviations(
                 some = stream.sample(others, 1 + stream.below(len(others)))
                 options["receivers"] = tuple(id_ for id_ in others if id_ in some)
             result.append(ByzantineFault(node=node, behaviour="wrong-field", **options))
-        # A validator that may not lead has no other way to test that the others follow the list.
+        # Always do this to a validator that is not a listed leader, to test that the list is
+        # enforced.
         if "usurp-view" in known and (stream.chance(USURPS) or node not in leaders):
             result.append(ByzantineFault(node=node, behaviour="usurp-view"))
         if protocol.justification and "wrong-field" in known and stream.chance(FORGES):
@@ -223,8 +228,8 @@ def with_minimal_deviations(
                 ByzantineFault(node=node, behaviour="mutate-round", field=field, step=step)
             )
         if "replay-proofs" in known and replays.chance(REPLAYS):
-            # The Byzantine fault comes first, and the losses of messages after it.
-            result += _replayed_proofs(node, scenario, model, replays)[: None if losses else 1]
+            replay, *drops = _replayed_proofs(node, scenario, model, replays)
+            result += [replay, *drops] if losses else [replay]
     return result
 
 
@@ -256,7 +261,7 @@ def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
     """Pick a random sample of the ways in which a Byzantine node can corrupt one message field."""
     all_changes = _changes(protocol)
     drawn = {stream.below(len(all_changes)) for _ in range(len(all_changes) // ONE_IN)}
-    return tuple(all_changes[place] for place in sorted(drawn))
+    return tuple(all_changes[index] for index in sorted(drawn))
 
 
 @cache

@@ -1,11 +1,11 @@
-"""Disturbs the plan of a ``market`` workload, for runs on a ledger without a network.
+"""Fuzzes the ledger by disturbing the planned transactions of a ``market`` workload.
 
 A market plans random deals as a list of *rounds*, each with the transactions (``Draft``) that are
 sent at one time. This module delays, repeats and alters those transactions, and spreads each round
-over blocks.
+over blocks. The search for bugs then executes them directly on a ledger, without a network.
 
-No client waits for a result in such a run, so a variation may be anything that the schemas allow,
-even one that locks its sender out or replaces the validators.
+No client waits for a result in such a run. So any well-formed transaction is allowed, even one that
+locks its sender out or replaces the validators.
 """
 
 from __future__ import annotations
@@ -31,14 +31,15 @@ from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
 MAX_PAGES: Final = 6
-"""A payment to many holders can be made in parts (*pages*). At most this many are put before it."""
+"""A payment to many holders can be made in parts (*pages*). This many small pages at most are
+inserted before the planned payment."""
 MAX_LAG: Final = 3 * ROUNDS_PER_DAY
 """The longest delay of a transaction, in rounds."""
 BACKDATED_ODDS: Final = 5
 """One trade in this many gets a settlement date before the run."""
 BACKDATED_DAYS: Final = (7, 200)
-"""The days by which a trade is backdated: to before the record dates of the run, or to before the
-last half-yearly coupon."""
+"""How many days before the run a backdated trade is due. 7 is before the run's record dates, and
+200 is before the last half-yearly coupon."""
 SETTLEMENTS: Final = (tx.AuctionSettle, tx.DvpSettle, tx.OfferSettle)
 """The transactions that end a deal of several steps."""
 
@@ -54,7 +55,7 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
     lagging: int = 0
     """Probability, per kind of transaction, that all of that kind are sent some rounds late."""
     overdue: int = 0
-    """Probability that a transaction that meets an obligation is sent up to three days late."""
+    """Probability that a payment that is owed, such as a coupon, is sent up to three days late."""
     repeated: int = 0
     """Probability that a transaction is also sent in a random round."""
     varied: int = 0
@@ -62,7 +63,7 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
     paged: int = 0
     """Probability that a payment to many holders begins with pages of one or two holders."""
     obstacles: int = 0
-    """The number of freezes, bars and suspensions that begin and end in any round."""
+    """The number of restrictions, such as freezes, that are imposed and lifted in random rounds."""
     changes: int = 0
     """The number of attempts to change the validator set."""
 
@@ -94,36 +95,36 @@ def disturbed(market: Market, context: Context, protocol: Declaration) -> Iterat
 
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
-    """Plan a market workload whose deals stay open for longer and may expire within the run, so
-    that transactions inserted by ``probing`` can interfere with them."""
+    """Plan a market workload whose deals stay open for longer and may expire within the run. That
+    gives the extra transactions of ``probing.py`` more chances to interfere with open deals."""
     stream = context.stream("disorder")
     blocks, paged = stream.pick((1, 2, 4)), stream.pick((0, PPM))
     disorder = Disorder(blocks=blocks, paged=paged, overdue=stream.pick((0, 500_000, 800_000)))
     plan = market.plan(context)
     # Half of the deals that would expire only at the end of the run get an earlier deadline.
     for number, drafts in enumerate(plan.rounds):
-        for place, draft in enumerate(drafts):
+        for index, draft in enumerate(drafts):
             if getattr(draft.body, "deadline_us", 0) == context.duration_us and stream.bits(1):
                 deadline_us = plan.time_us(number + stream.between(2, 2 * MAX_LAG))
-                drafts[place] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
+                drafts[index] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
     _backdate_trades(plan)
     return _in_blocks(plan, disorder, stream)
 
 
 def _backdate_trades(plan: Plan) -> None:
-    """Make some trades due long before the run, so that coupons were recorded since their due
-    date."""
+    """Make some trades due long before the run, so that a coupon's record date falls between their
+    due date and their settlement."""
     stream = plan.context.stream("backdated")
     for drafts in plan.rounds:
-        for place, draft in enumerate(drafts):
+        for index, draft in enumerate(drafts):
             if isinstance(draft.body, tx.DvpPropose) and not stream.below(BACKDATED_ODDS):
                 due = plan.date_of(0) - timedelta(stream.pick(BACKDATED_DAYS))
-                drafts[place] = replace(draft, body=replace(draft.body, settlement_date=due))
+                drafts[index] = replace(draft, body=replace(draft.body, settlement_date=due))
 
 
 def delayed(plan: Plan) -> list[list[Draft]]:
-    """Return a plan's rounds, in which obligations may be met late or in pages. Sometimes deals
-    settle only in the last round, after the coupons and redemptions of their series."""
+    """Return a plan's rounds with some payments made late or in pages. One time in three, all deals
+    also settle only in the last round, after the coupons and redemptions of their bonds."""
     stream = plan.context.stream("delays")
     paged, overdue = stream.pick((0, PPM)), stream.pick((0, 0, 500_000))
     rounds = _rounds(plan, Disorder(blocks=1, paged=paged, overdue=overdue), stream)
@@ -158,7 +159,7 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
     # An altered field mostly gets a value that occurs in one of these structs.
     samples = (*plan.genesis.accounts, *plan.genesis.series, *bodies) if disorder.varied else ()
     fields = Fields(stream, samples, map(plan.time_us, range(count)))
-    lags = {
+    lags = {  # type of transaction -> the rounds by which all of that type are late
         body: stream.between(1, MAX_LAG) for body in tx.TYPES if stream.chance(disorder.lagging)
     }
     for number, drafts in enumerate(plan.rounds):
@@ -166,6 +167,7 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
             send_round = min(count - 1, number + lags.get(type(draft.body), 0))
             if stream.chance(disorder.delayed):
                 send_round = max(0, min(count - 1, send_round + stream.pick((-1, 1, 1, 2, 4, 8))))
+            # ``TRAITS`` tags types of transaction; this tag marks those that pay what is owed.
             if disorder.overdue and "meets obligations" in draft.body.TRAITS:
                 late = stream.between(1, MAX_LAG) * stream.chance(disorder.overdue)
                 send_round = min(count - 1, send_round + late)
@@ -207,10 +209,8 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
     # The role "vasp" is an exchange, and ``pvara`` the authority that licenses exchanges.
     firms = [id_ for id_ in people.of_role("vasp") if id_ not in members]
     for _ in range(disorder.changes if members else 0):
-        at, subject = (
-            stream.below(len(plan.rounds)),
-            stream.pick(stream.pick((members, firms or members))),
-        )
+        at = stream.below(len(plan.rounds))
+        subject = stream.pick(stream.pick((members, firms or members)))
         sender, *others = stream.sample(members, max(1, len(members) - stream.pick((0, 0, 1, 2))))
         change = stream.pick(("add", "add", "remove") if subject in firms else ("remove", "rotate"))
         key = None if change == "remove" else plan.key_of(plan.name("validator"))
@@ -225,7 +225,8 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
 
 
 def _varied(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
-    """Copy a transaction with another sender, co-signer or expiry; mostly with another field."""
+    """Copy a transaction and change one thing: usually a field of its body, and otherwise its
+    sender, a co-signer or its expiry."""
     parties = list(plan.participants.parties)
     match stream.below(12):
         case 0:

@@ -21,16 +21,16 @@ CENSOR: Final = "censor"
 ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 """The steps that are lost if they miss the close of their sale."""
 MAX_BIDDERS: Final = 4
-"""The number of a sale's last senders that are also censored alone."""
+"""How many of a sale's last bidders are each tried as the censor's only victim."""
 MAX_OPENINGS: Final = 24
-"""The maximum number of fixed attempts (``openings``) that a search makes before random ones."""
+"""The maximum number of systematic attempts (``openings``) that a search makes before random
+ones."""
 MAX_AUTHORITY_ORDERS: Final = 4
-"""The maximum number of authorities' orders that a search censors first, whatever it measures."""
+"""The maximum number of authorities' orders, such as freezes, that a search tries to delay."""
 
 
 def plans_authority_orders(base: Scenario) -> bool:
-    """Whether a scenario plans an order, such as a freeze, that money could escape if it is
-    delayed."""
+    """Whether the scenario plans an authority's order, such as a freeze, that is worth delaying."""
     return any(step.type in tx.RESTRAINTS for step in plan_of(base))
 
 
@@ -41,8 +41,11 @@ class Censorship:
         self._steps: Final = [step for step in plan_of(base) if step.at_us < base.duration]
 
     def openings(self, leader: str) -> list[ByzantineFault]:
-        """Censorship from the first and the last step of each type, and of the last bidders alone.
-        Orders in a sale come first."""
+        """Return the faults that the search tries first, those against bids before the others.
+
+        For each type of transaction, one censors it from its first step on, and one from its last.
+        For bids, further faults each censor one of the last bidders.
+        """
         by_type: dict[str, list[Submission]] = {}
         for step in self._steps:
             by_type.setdefault(step.type, []).append(step)
@@ -56,7 +59,8 @@ class Censorship:
         return list(dict.fromkeys(faults))[:MAX_OPENINGS]
 
     def of_authorities(self, leader: str) -> list[ByzantineFault]:
-        """Censorship of the first orders of authorities, which may let money escape."""
+        """Return faults that censor the first orders of authorities, so that money may escape
+        them."""
         orders = (step for step in self._steps if step.type in tx.RESTRAINTS)
         faults = (_censor(leader, step, whole_type=True) for step in orders)
         return list(dict.fromkeys(faults))[:MAX_AUTHORITY_ORDERS]
@@ -71,7 +75,7 @@ class Censorship:
 
 
 def _censor(node: str, step: Submission, *, whole_type: bool) -> ByzantineFault:
-    """From the time of ``step`` on, censor all transactions of its type, or all of its sender."""
+    """From the time of ``step`` on, censor all transactions of its type, or all from its sender."""
     clients, types = ((), (step.type,)) if whole_type else ((step.party,), ())
     return ByzantineFault(
         node=node, behaviour=CENSOR, clients=clients, transactions=types, at=step.at_us

@@ -1,14 +1,18 @@
-"""Short scripted runs, which some seeds of the default search strategy make besides their random
-run.
+"""Builds short scenarios with scripted faults, for the search for bugs (``chainsim explore``).
 
-Each scripts a situation that needs too many coincidences to arise from faults at random times:
+The search normally draws random faults for each seed. Some seeds also get a scripted run.
+
+Each script sets up a situation that is too unlikely to arise from faults at random times:
 
 - a view change in which a certificate for a null batch competes with an older one;
 - a leader that leaves out a client's oldest request, and serves its later ones;
-- an attack that only a leader can make, if the seed's random run drew it but it never took place.
+- an attack that only a leader can make, if the seed's random run chose it but it never took place.
 
 The first two need PBFT's messages, and the third those of PBFT or QBFT. All use the smallest
 validator set and only a few requests without assets, so that they add little to a search's cost.
+
+A ``Draw`` holds the random stream and the ``cast``: the validators, their order as leaders, and the
+protocol's time-out. A ``Mangle`` fault here drops the messages that match its fields.
 """
 
 from __future__ import annotations
@@ -42,27 +46,27 @@ from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 
 PERIOD: Final = 24
-"""One seed in this many has a competing null batch, and another one an overtaken request."""
+"""Each of the first two scripts runs for one seed in this many."""
 BURST: Final = 3
 """The number of requests that are sent almost at once."""
 LATER_REQUESTS: Final = 13
-"""The number of requests that follow a withheld one, two in each time-out. They outlast the time
-for which the liveness check lets later requests overtake an earlier one."""
+"""The number of requests that follow a withheld one, at two per time-out. The liveness check
+tolerates overtaking for a while, and this many requests last longer than that."""
 LOSSES: Final = 12
 """The number of time-outs for which messages are lost, which is more than any script needs."""
 
 Script = Callable[[Draw, Scenario], Scenario]
-"""Adds requests and faults to a plain cluster."""
+"""Adds requests and faults to a scenario that has no faults yet."""
 
 
 def scripted_runs(
     base: Scenario, model: FaultModel, seed: int, acted: Collection[str]
 ) -> Iterator[Scenario]:
-    """Yield the seed's scripted runs. ``acted`` names the behaviours that attacked in its other
-    runs."""
+    """Yield the scripted scenarios of ``seed``, often none. ``acted`` names the Byzantine
+    behaviours that did attack in the seed's other runs, and so need no script."""
     if not declared(base).speaks_pbft_or_qbft or has_market(base):
         return
-    model = admitted(model, swept(base, model))
+    model = admitted(model, swept(base, model))  # keep only the faults that suit the protocol
     for script in _scripts(base, model, seed, acted):
         stream = Stream(seed, "explore/scripted")
         smallest = replace(model, sizes=tuple(sorted(model.sizes)[:1]))
@@ -82,30 +86,36 @@ def scripted_runs(
 def _scripts(
     base: Scenario, model: FaultModel, seed: int, acted: Collection[str]
 ) -> Iterator[Script]:
+    """Yield the scripts that are due for ``seed``."""
     if NewView in declared(base).messages and "mangle" in drawn_kinds(model):
         if seed % PERIOD == PERIOD // 4:
             yield _competing_null_batch
         if seed % PERIOD == PERIOD // 2:
             yield _overtaken_request
-    # The seeds take the Byzantine behaviours in turn; this finds the seed's own.
+    # The search assigns the Byzantine behaviours to seeds in rotation. ``turn`` is this seed's.
     turn = turn_of(base, model, seed)
     if turn and turn.attack and turn.attack not in acted and traits_of(turn.attack).AS_PRIMARY:
         yield partial(_attack_by_leader, turn.attack)
 
 
 def _competing_null_batch(draw: Draw, cluster: Scenario) -> Scenario:
-    """Give each request of a burst its own slot, and leave a gap before the last one."""
+    """Make a view change choose between a prepared request and a null batch for the same slot.
+
+    Each request of a burst gets its own slot. Lost votes leave one slot, not the last, prepared
+    at only a few validators. The next view, which doesn't hear from them, fills it with a null
+    batch.
+    """
     cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=1))
     length_us = LOSSES * draw.cast.timeout_us
     faults = rival_blocks(draw, length_us, gap=draw.stream.between(1, BURST - 1))
-    # Checkpoints and fetched blocks would settle the slot before the two certificates meet.
+    # Drop checkpoints and fetched blocks too: they would decide the slot before that view change.
     settling = (Checkpoint.TYPE, CertifiedBatch.TYPE)
     faults.append(Mangle(type=settling, drop=True, at=1, for_=length_us))
     return with_faults(_with_requests(draw, cluster, BURST, interval_us=1), faults)
 
 
 def _overtaken_request(draw: Draw, cluster: Scenario) -> Scenario:
-    """Keep one request from the first leader. Its peers can't tell that from censorship."""
+    """Drop one request on its way to the first leader, which then seems to censor it."""
     number, length_us = draw.stream.between(1, 2), LOSSES * draw.cast.timeout_us
     leader = draw.cast.leaders[:1]
     withheld = Mangle(
@@ -117,8 +127,8 @@ def _overtaken_request(draw: Draw, cluster: Scenario) -> Scenario:
 
 
 def _attack_by_leader(behaviour: str, draw: Draw, cluster: Scenario) -> Scenario:
-    """Let the attacker lead the first view in which it can act. The earlier views prepare their
-    blocks, but decide none."""
+    """Make the attacker the leader of the first view in which its attack is possible. The commits
+    of earlier views are dropped, so that the cluster reaches that view."""
     first_view = traits_of(behaviour).SAMPLING.first_view
     length_us = LOSSES * draw.cast.timeout_us
     faults: list[Fault] = [ByzantineFault(node=draw.cast.leaders[first_view], behaviour=behaviour)]
@@ -127,7 +137,7 @@ def _attack_by_leader(behaviour: str, draw: Draw, cluster: Scenario) -> Scenario
             faults.append(Mangle(type=Commit.TYPE, view=view, drop=True, at=1, for_=length_us))
     cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=BURST))
     count = BURST
-    if draw.cast.protocol.rounds:  # the leader changes with each block, so each needs a full one
+    if draw.cast.protocol.rounds:  # leaders rotate per block, so send a full block for each leader
         count *= 1 + len(draw.cast.ids)
     return with_faults(_with_requests(draw, cluster, count, interval_us=1), faults)
 

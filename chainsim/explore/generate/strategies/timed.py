@@ -4,6 +4,10 @@ Each adds faults to a *base* scenario, at random times or protocol events. The *
 what may be drawn, and the *fault budget* keeps the faults within what a correct protocol must
 survive. Most generators have a random stream of their own, so that changing one doesn't alter what
 the others draw for a seed.
+
+A ``Draw`` holds a random stream, the model, and facts about the cluster (``cast``). The line
+``admitted(model, swept(…))`` removes the faults that don't suit the protocol. ``@around_traffic``
+moves the faults of a long, mostly idle scenario into one burst of its traffic.
 """
 
 from __future__ import annotations
@@ -78,24 +82,25 @@ ADDITIONS: Final[dict[str, Callable[[Draw, Scenario], Scenario]]] = {
     "one-type-sent": with_one_type_sent,
     "two-alterations": with_two_alterations,
 }
-"""The generators that may add to a drawn scenario, in their order, by the name of their stream.
-An addition that exceeds the fault budget is left out."""
+"""Optional extras that are applied to a drawn scenario in this order. Each key names the
+generator's random stream. An addition that exceeds the fault budget is left out."""
 
 
 @around_traffic
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Return the scenario ``base`` plus random faults of any kind that the model allows."""
     model = admitted(model, swept(base, model))
-    return _drawn(base, model, seed, Stream(seed, "explore/random"), model)
+    return _add_faults(base, model, seed, Stream(seed, "explore/random"), model)
 
 
 @around_traffic
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
 
-    One kind can mask another: a crash may hide the effect of a bad link. Evenly spaced seeds take
-    the Byzantine behaviours in turn, and some of the seeds between them draw a run of
-    ``bare_quorum`` instead.
+    One kind can mask another: a crash may hide the effect of a bad link. So each seed omits some.
+
+    To cover all Byzantine behaviours, they are assigned to seeds in rotation (``turn``). Some other
+    seeds get a run in which just a quorum of validators works (``bare_quorum``).
     """
     stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
     turn = turn_of(base, model, seed)
@@ -103,14 +108,14 @@ def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         model = turn.model
     elif bare := draw_bare_quorum(base, model, seed, PPM - (turn.share_ppm if turn else 0)):
         return bare
-    return _drawn(base, narrowed(model, stream), seed, stream, model, turn)
+    return _add_faults(base, narrowed(model, stream), seed, stream, model, turn)
 
 
 @around_traffic
 def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Generate a fresh scenario for coverage-guided search, from a random subset of fault kinds."""
     stream, model = Stream(seed, "explore/coverage"), admitted(model, swept(base, model))
-    return _drawn(base, narrowed(model, stream), seed, stream, model)
+    return _add_faults(base, narrowed(model, stream), seed, stream, model)
 
 
 def timed_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
@@ -136,7 +141,7 @@ def _random_subset(items: tuple[str, ...], stream: Stream) -> tuple[str, ...]:
     return kept or (stream.pick(items),)
 
 
-def _drawn(
+def _add_faults(
     base: Scenario,
     model: FaultModel,
     seed: int,
@@ -155,9 +160,8 @@ def _drawn(
     faults = _attackers(draw, turn)
     faults += _faults(draw)
     crashes: list[Fault] = []
-    # If ``earliest_us`` is set, the run must stay as the base has it until its own faults have
-    # begun.
-    if not budget.earliest_us:  # a smaller window would change the run before then
+    # ``earliest_us`` is set if the base's own faults need an undisturbed run until that time.
+    if not budget.earliest_us:  # ``draw_recovery`` changes settings that apply from the start
         recovery = with_own_stream(draw, seed, "recovery", full)
         scenario, crashes = draw_recovery(recovery, scenario)
         draw.budget = recovery.budget
@@ -165,7 +169,7 @@ def _drawn(
     faults += draw_rare(with_own_stream(draw, seed), scenario)
     faults += draw_departures(Stream(seed, "explore/departures"), draw)
     outages = draw_outages(Stream(seed, "explore/outages"), cast, model)
-    if outages:
+    if outages:  # compact the disks often, so that an outage can hit a compaction
         disk = msgspec.structs.replace(scenario.disk, rewrite_after=OFTEN)
         scenario = msgspec.structs.replace(scenario, disk=disk)
     faults = with_minimal_deviations(faults, scenario, full)
@@ -173,8 +177,8 @@ def _drawn(
     def complete(faulty: Scenario) -> Scenario:
         """Add the parties, observers and traffic that the faults need."""
         faulty = with_licences(with_joiner(faulty))
-        # Under steady load and the smallest limits, sources can drop a state before the request
-        # for it arrives.
+        # Don't add load to a slowed state transfer: peers could discard the state before it is
+        # fetched.
         if not slows_transfers(faulty, base):
             faulty = with_steady_traffic(faulty, model)
         return with_intruder(faulty)
@@ -186,19 +190,19 @@ def _drawn(
     if budget.earliest_us:  # further nodes would change the run before then
         return faulty
     # Each further addition is kept only if the budget still allows the result.
-    wider = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)
-    if wider == faulty or budget.allows(wider):
-        faulty = wider
+    extended = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)
+    if extended == faulty or budget.allows(extended):
+        faulty = extended
     faulty = with_divergence(with_own_stream(draw, seed, "divergence", full), scenario, faulty)
     for name, add in ADDITIONS.items():
-        wider = add(with_own_stream(draw, seed, name, full), faulty)
-        if wider is not faulty and budget.allows(wider):
-            faulty = wider
+        extended = add(with_own_stream(draw, seed, name, full), faulty)
+        if extended is not faulty and budget.allows(extended):
+            faulty = extended
     return with_outsider(with_own_stream(draw, seed, "outsider", full), faulty)
 
 
 def _attackers(draw: Draw, turn: Turn | None) -> list[Fault]:
-    """Draw the Byzantine validators: at random, or with the behaviour whose turn the seed is."""
+    """Draw the Byzantine validators: with the behaviour that the rotation assigns, or at random."""
     if turn is None:
         return draw_hostile(draw) if BYZANTINE in drawn_kinds(draw.model) else []
     return draw_attack(draw, turn.attack) if turn.attack else []

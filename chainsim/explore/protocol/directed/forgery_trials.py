@@ -1,7 +1,10 @@
 """Tries forged messages on copies of one honest node, and ranks what they make it do.
 
-The attacker wants the node to abandon the *incumbent* (the value that is decided, or leading) for a
-*rival*. A *statement* is the meaning of a message, such as a vote for some value in some round.
+This is part of the search for a fork in a user's protocol. The simulated attacker wants the node to
+abandon the *incumbent* (the value that is decided, or ahead in the voting) for another, the
+*rival*. Trying each forgery on a copy shows which is worth sending to the real node. A *statement*
+is the meaning of a message that the node sends in response, such as a vote for some value in some
+round.
 """
 
 from __future__ import annotations
@@ -28,12 +31,15 @@ class Gain(IntEnum):
     RIVAL = 2
     """The node makes a new statement for a rival."""
     DECISION = 3
-    """The node makes the first decision, or one that differs from it."""
+    """The node is the first to decide, or contradicts the first node's decision."""
 
 
 class ForgeryTrials:
-    """Experiments (*trials*) on copies of one state of a node. Each delivers a forgery, and then
-    the ``others``: the node's remaining messages of the same kind and round."""
+    """Runs experiments (*trials*), each on a fresh copy of ``receiver`` in the state ``image``.
+
+    A trial delivers one message, and then the ``others``: the messages of the same kind and round
+    that still wait for the node, which may complete a quorum.
+    """
 
     def __init__(
         self, driver: Driver, goal: Goal, receiver: Process, image: NodeImage, others: list[Message]
@@ -46,8 +52,11 @@ class ForgeryTrials:
         self._baseline: set[Statement] = set()
 
     def record_baseline(self, genuine: Message) -> bool:
-        """Record the node's answer to the genuine message, which is no gain for a forgery. Return
-        whether trials are worthwhile: one more vote among others has no visible effect."""
+        """Record the node's response to the genuine message. Only other responses count as gains.
+
+        Return False if the node ignores the genuine message and the ``others``. The message is then
+        probably one vote short of a quorum, and a forgery of it would show no effect either.
+        """
         trial = self._trial(genuine)
         self._baseline = self._new_statements(trial, genuine)
         return bool(self._baseline or trial.decisions or not self._others)
@@ -55,7 +64,8 @@ class ForgeryTrials:
     def gain_of(self, forged: Message) -> Gain:
         goal = self._goal
         trial = self._trial(forged)
-        # A forgery that makes a handler raise leads to no fork, and is left to the blind runs.
+        # Neither a crash in the node's handler nor agreement with the first decision leads to a
+        # fork.
         if trial.has_failed or goal.is_repeated_by(trial):
             return Gain.NOTHING
         for decision in trial.decisions:

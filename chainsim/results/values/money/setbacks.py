@@ -1,9 +1,11 @@
 """Groups of settlements that went wrong in the same way and for the same reason.
 
-The summary stores each group as a ``Setback``, from which its sentences on failed and late money
-are written. A *row* is one settlement, and a *step* is a planned transaction. To *compare* a run is
-to repeat it without faults, which shows whether a setback is due to the faults or happens
-``anyway``.
+The run's summary stores each group as a ``Setback``, and words its sentences on failed and late
+money from them. An example is "3 payments in USD failed because of the faults, for lack of funds".
+
+A *row* is one settlement (a payment or delivery), and a *step* is a planned transaction. A run is
+*compared* if it was repeated without faults. That shows whether a setback is due to the faults, or
+happens ``anyway``.
 """
 
 from __future__ import annotations
@@ -23,10 +25,11 @@ Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
 ``later`` ones are late without the faults too, but less so. ``delayed`` ones met their deadline."""
 
 Origin = Literal["faults", "anyway", "unknown"]
-"""Whether only the run with faults has the setback; ``unknown`` if the runs were not compared."""
+"""``faults`` if the faults caused the setback, ``anyway`` if it also happens without them, and
+``unknown`` if the run was not compared."""
 
 Ground = Literal[Failure, "queued", "no-step", "planned-late", "not-received", "unknown"]
-"""The reason in the run's own record: how the ledger ended the rows, or one of these.
+"""The immediate reason: a ``Failure`` on the ledger, such as a refusal, or one of these:
 
 - queued: the payment waited in the ledger's queue.
 - no-step: the scenario has no step that pays it.
@@ -36,7 +39,8 @@ Ground = Literal[Failure, "queued", "no-step", "planned-late", "not-received", "
 
 
 class Business(msgspec.Struct, frozen=True):
-    """A number of deals of one kind. A sale, coupon or redemption counts once for all its rows."""
+    """The count and value of one kind of business, such as trades in one series. A bond sale,
+    coupon or redemption counts once, although it has a row for each holder."""
 
     kind: Kind
     series: str
@@ -58,15 +62,16 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     origin: Origin
     ground: Ground
     code: str = ""
-    """The code of the ledger's refusal, as in ``Ending``."""
+    """The error code with which the ledger refused the rows, such as E_FUNDS."""
     limit: Limit | None = None
+    """The limit that was reached, if ``code`` is E_CAP."""
     order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
     """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None
-    """The root cause, if a comparison shows it. The run's story also sets it if an outage covers
-    ``window_us``."""
+    """The root cause, if the comparison shows it, or if an outage covers all of ``window_us``."""
     window_us: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
-    """For uncompared rows that came too late: from the first planned time to the last deadline."""
+    """The period from the rows' first planned time to their last deadline. Set only if the rows
+    came too late, and the run was not compared."""
     asset: str
     count: int
     value: int
@@ -77,21 +82,23 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     payers: Parties = Parties()
     payees: Parties = Parties()
     longest_us: int = 0
-    """The longest time past the deadline. For ``delayed`` rows, it is the delay that the faults
-    added or, for other origins, the delay against the plan."""
+    """The longest time past the deadline. ``delayed`` rows met their deadline, so for them it is
+    the delay that the faults added or, if the origin is not ``faults``, the delay against the
+    plan."""
     baseline_us: int = 0
     """For ``later`` rows: the longest time past the deadline without the faults."""
     day_value: int = 0
-    """The value of all rows in this asset on the day of these; 0 if they span several days."""
+    """The value of all settlements in this asset on the same day; 0 if the rows span several
+    days."""
     day: int | msgspec.UnsetType = msgspec.UNSET
     """The number of that day, from 0; set if the run has business on several days."""
     is_foreseen: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if the rows are unpaid for good, but fall due only after the scenario's end."""
+    """Set if the rows can never be paid, although they fall due only after the scenario's end."""
     is_extra: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the rows are late, but don't settle at all without the faults."""
     is_offset: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if the rows fail or are late only with the faults, but this value is no net loss to
-    their business. Their origin is ``anyway``."""
+    """Set if only the faults made the rows fail or late, but the loss was made up for, as when
+    another order took their place. The origin is then ``anyway``."""
 
     @property
     def defaults(self) -> tuple[Business, ...]:
@@ -102,5 +109,6 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_rightly_blocked(self) -> bool:
-        """Whether an order stopped these rows, and no fault is known to have exposed them to it."""
+        """Whether an authority's order, such as a freeze, stopped the rows, and no fault is to
+        blame."""
         return bool(self.order) and self.origin != "faults"

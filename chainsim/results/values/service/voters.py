@@ -19,10 +19,12 @@ if TYPE_CHECKING:
     from chainsim.trace.voting import Voting
 
 AFTER_EFFECTS: Final = (Inability.ALONE, Inability.MUTED, Inability.DISPUTING, Inability.HALTED)
-"""The states in which a running validator stays when the fault that led to them is over."""
+"""The states that can keep a running validator from voting even after their cause, a fault, is
+over: it waits alone for a view change that nobody joins, or its state differs from that of its
+peers."""
 MIN_EFFECT_US: Final = 1_000_000
-"""Minimum length of an after-effect. In every normal change of the leader, the first validator to
-ask for it is alone for a shorter time."""
+"""The minimum length of an after-effect. This filters out normal view changes, in which the first
+validator to ask is briefly alone."""
 
 
 class ValidatorSet(msgspec.Struct, frozen=True):
@@ -56,7 +58,7 @@ class Voters(msgspec.Struct, frozen=True):
     """The members that wait alone for a new leader at the end, with the time at which each left
     its view. They don't vote, but aren't excluded: a view change would bring them back."""
     muted: tuple[NodeId, ...] = ()
-    """The nodes that a noticed miscalculation bars from voting at the end, running or not."""
+    """The nodes that, at the end, have stopped voting because they found their own state wrong."""
     lone_waits: tuple[Exclusion, ...] = ()
     """The periods in which members waited alone for a new leader; empty up to release 0.16.0."""
 
@@ -71,14 +73,14 @@ class Voters(msgspec.Struct, frozen=True):
         return {node: absent[node] for node in self.set_at(at_us).members if node in absent}
 
     def after_effects(self, nodes: Collection[NodeId], from_us: int) -> list[Exclusion]:
-        """The periods in ``AFTER_EFFECTS`` that ``nodes`` entered from ``from_us``, unless
-        brief."""
+        """The lasting effects on ``nodes`` of a fault that began at ``from_us``: their later
+        periods in one of the ``AFTER_EFFECTS``, except those shorter than ``MIN_EFFECT_US``."""
         effects = [
             absence
             for absence in self.absences
             if absence.node in nodes and absence.why in AFTER_EFFECTS
         ]
-        # A state that a crash merely interrupts is no effect of the crash.
+        # Skip nodes that were in such a state before the fault, which then didn't cause it.
         already = {effect.node for effect in effects if effect.covers(from_us - 1)}
         later = (
             effect for effect in effects if effect.from_us >= from_us and effect.node not in already

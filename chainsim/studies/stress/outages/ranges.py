@@ -11,6 +11,8 @@
   the close. With days shorter than 24 hours, the range ends at the last planned transaction.
 - ``FROM..TO/STEP``: For ``at``, ``FROM`` and every ``STEP`` after it, up to and including ``TO``.
   Times at which the market is closed are skipped.
+
+A fault names its nodes by *selectors*: an id, or a group such as ``city:NAME``.
 """
 
 from __future__ import annotations
@@ -117,7 +119,7 @@ def as_value(selector: str) -> str:
 
 
 def starts_us(value: str, scenario: Scenario) -> list[int]:
-    """The starts within opening hours: from each opening on, or from the stated first time."""
+    """Expand ``every:STEP`` or ``FROM..TO/STEP`` to start times within opening hours."""
     period = _PERIOD.fullmatch(value)
     step_us = parse_duration(period[3] if period else value.removeprefix(EVERY))
     if not step_us:
@@ -130,12 +132,12 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
             raise UnitError("expected the earlier time first")
         if last_us > scenario.duration:
             raise UnitError("the period ends after the run; end it earlier, or raise duration")
-    # A stated period keeps its rhythm across closed hours, whereas ``every:`` restarts at each
-    # opening.
-    ranges = [
-        range(from_us + (first_us - from_us) % step_us if period else from_us, until_us, step_us)
-        for from_us, until_us in open_periods(scenario, first_us, last_us + 1)
-    ]
+    ranges = []
+    for from_us, until_us in open_periods(scenario, first_us, last_us + 1):
+        # ``FROM..TO`` keeps to multiples of the step after FROM. ``every:`` restarts at each
+        # opening.
+        offset_us = (first_us - from_us) % step_us if period else 0
+        ranges.append(range(from_us + offset_us, until_us, step_us))
     require_small_grid([sum(map(len, ranges))])
     if not any(ranges):
         raise UnitError("none of these times is within the opening hours of a business day")
@@ -143,7 +145,8 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
 
 
 def _last_useful_us(scenario: Scenario) -> int:
-    """The last moment of a run in real days; otherwise the time of its last planned step."""
+    """The latest start for ``every:STEP``: the run's end if its days last 24 hours, and otherwise
+    the time of its last planned transaction."""
     last_us = scenario.duration - 1
     if clock_of(scenario).is_real:
         return last_us
@@ -151,6 +154,6 @@ def _last_useful_us(scenario: Scenario) -> int:
 
 
 def open_periods(scenario: Scenario, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
-    """Yield the start and the end of each period between two times in which the market is open."""
-    opened = hours_of(scenario) or real_weeks_of(scenario)
-    return opened.periods(from_us, until_us) if opened else iter([(from_us, until_us)])
+    """Yield (start, end) of each period in which the market is open, within the given times."""
+    hours = hours_of(scenario) or real_weeks_of(scenario)
+    return hours.periods(from_us, until_us) if hours else iter([(from_us, until_us)])

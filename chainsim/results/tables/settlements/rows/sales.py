@@ -1,11 +1,14 @@
-"""Builds the rows of the table of settlements for auctions and offers that allotted too little.
+"""Adds rows to a run's table of settlements for the bonds that auctions and offers failed to sell.
 
-An allotment is owed only once it is made, so a sale that an outage prevented would leave no row.
-Until then, an auction therefore has one row with its face value, and an order in a fixed-price
-offer has one with its price. A bid or order that missed its sale keeps a row, but only the face
-value that stays unsold fails. The rest is *void* (or *excused*): it counts as no failure.
+The table normally has a row for each allotment. If an outage prevents a sale, there is no
+allotment, and the loss would not show. So this module compares the scenario's planned transactions
+(*steps*) with what the ledger recorded (``books``), and adds:
 
-A *step* is a transaction of the scenario's plan.
+- one row for each auction that allotted nothing, with its face value;
+- one row for each bid, and each order in a fixed-price offer, that got no allotment.
+
+Only face value that stays unsold counts as failed. Any other such row is *void* (or *excused*), for
+example because another bid took its place. A row's ``Ending`` says why it will never settle.
 """
 
 from __future__ import annotations
@@ -42,7 +45,7 @@ _EXCLUSIONS: Final = (
     codes.E_ROLE, codes.E_CUSTODY, codes.E_LICENCE, codes.E_UNVERIFIED, codes.E_COUNTRY,
     codes.E_TOPIC, codes.E_MAXBAL, codes.E_TERMS, codes.E_DENOM,
 )  # fmt: skip
-"""The refusals of an order that the offer would not have taken at any time."""
+"""The refusal codes that mean an order was ineligible, so that its timing made no difference."""
 
 
 class Sales:
@@ -68,15 +71,18 @@ class Sales:
             if any(entry.allotted for entry in auction.entries.values())
         }
         operators = [step for step in steps if step.type in _OPERATORS_STEPS]
-        # ``_note`` keeps the first step for each id, so successful steps go first and excused ones
-        # last.
+        # ``_note`` keeps only the first step for each id. So sort successful steps first, and those
+        # that were meant to fail, or were never due, last.
         operators.sort(key=lambda step: (not step.succeeded, bool(intentions.excuse(step))))
         for step in operators:
-            names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")  # its bids need rows anyway
+            # Bids need their series and auction, even if the plan expects those steps to be
+            # refused.
+            names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")
             if step.plan and (names_sale or not intentions.expected_refusal(step)):
                 self._note(step, body_of(step.plan))
 
     def _note(self, step: RequestRow, body: tx.Body | None) -> None:
+        """Record what a planned step says about a sale, unless that is known already."""
         match body:
             case tx.SeriesDefine():
                 self._series.setdefault(body.id, Series(**asdict(body)))
@@ -94,7 +100,8 @@ class Sales:
                 self._allotting.setdefault(body.auction, step.step)
 
     def _would_cancel(self, step: RequestRow, body: tx.OfferClose) -> bool:
-        """Whether a cancellation has no result, and no step before it settles its offer."""
+        """Whether a planned cancellation that was never executed would have succeeded. It would
+        not if an earlier step settles the offer."""
         return not step.code and not any(
             earlier.type == "OFFER_SETTLE"
             and earlier.plan
@@ -103,19 +110,21 @@ class Sales:
         )
 
     def unallotted(self, clock: BusinessClock) -> Iterator[Movement]:
-        """Yield a row for each auction that has allotted nothing, with the face value that the plan
-        accepts, or else its target."""
+        """Yield a row for each auction that has allotted nothing. Its face value is the amount that
+        the plan accepts at the close, or else the auction's target."""
         books = self._books
         for id_ in dict.fromkeys((*books.auctions, *self._openings)):
             if id_ in self._sold or not (series := self._series_of(id_)):
                 continue
             auction, close = books.auctions.get(id_), self._closes.get(id_)
             step, opening = self._openings.get(id_, (None, None))
-            face = auction.target if auction else opening.target if opening else 0
-            row = self._unsold(id_, series, close.amount if close and close.amount else face)
+            face = opening.target if opening else 0
+            if auction:
+                face = auction.target
+            row = self._unsold_row(id_, series, close.amount if close and close.amount else face)
             if auction and auction.status in ("allotted", "settled"):
                 row = replace(row, ending=Ending("no-bid-accepted"))
-            elif not auction and step and opening:
+            elif not auction and step and opening:  # planned, but never opened on the ledger
                 lag = opening.settlement_days if isinstance(opening.settlement_days, int) else 1
                 day = clock.today(step.due_us)
                 due = Due(day and terms.business_day(day, lag, books.closed))
@@ -125,7 +134,7 @@ class Sales:
                 row = row.excused(Ending("planned-unsold"))
             yield replace(row, is_owed=bool(self._winners.get(id_)) and not row.is_void)
 
-    def _unsold(self, id_: str, series: Series, face: int) -> Movement:
+    def _unsold_row(self, id_: str, series: Series, face: int) -> Movement:
         auction = self._books.auctions.get(id_)
         opening, _ = self._openings.get(id_, (None, None))
         return Movement(
@@ -147,9 +156,11 @@ class Sales:
         return self._series.get(opening[1].series) if opening else None
 
     def bids(self, steps: Iterable[RequestRow]) -> Iterator[Movement]:
-        """Yield a void row for each bid among ``steps``, which have won no allotment.
+        """Yield a void row for each bid in ``steps``. The caller passes only steps without
+        allotment.
 
-        If planned winners missed an auction, the face value that no other bid took is unsold.
+        If planned winners missed an auction, also yield a row for the face value that stayed
+        unsold.
         """
         missed: dict[str, Series] = {}
         for step in steps:
@@ -166,7 +177,7 @@ class Sales:
         for id_, series in missed.items():
             sold = sum(entry.allotted for entry in self._books.auctions[id_].entries.values())
             if (face := sum(self._winners[id_].values()) - sold) > 0:
-                yield replace(self._unsold(id_, series, face), ending=Ending("winners-missing"))
+                yield replace(self._unsold_row(id_, series, face), ending=Ending("winners-missing"))
 
     def _has_missed(self, auction: str, bid: tuple[str, int]) -> bool:
         """Whether a bid was planned to win, and its auction sold only to others."""
@@ -176,7 +187,8 @@ class Sales:
         return entry is None or not entry.allotted
 
     def orders(self, owed: Iterable[Movement]) -> Iterator[Movement]:
-        """Yield a row for each planned order in an offer that has none among ``owed``."""
+        """Yield a row for each planned order in an offer that has no allotment in ``owed``."""
+        # (offer, account) -> the number of allotments that are not yet matched with an order.
         rows_left = Counter(
             (row.reference, account)
             for row in (owed if self._offers else ())
@@ -186,8 +198,8 @@ class Sales:
         allotted = {id_ for id_, _ in rows_left}
         demand = Counter({id_: offer.demand for id_, offer in self._books.offers.items()})
         unfilled, left_out = [], Counter[str]()
-        # First find the orders without a row. They are either still in the running (``demand``), or
-        # left out of their offer for good.
+        # First find the orders without an allotment. Each may either still be filled, and adds to
+        # its offer's ``demand``, or it has missed the offer for good, and adds to ``left_out``.
         for step in self._steps:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
             if not isinstance(order, Order):
@@ -202,27 +214,28 @@ class Sales:
                 unfilled.append((step, order, ending, is_left_out))
                 if not step.succeeded and not (ending and ending.is_void):
                     (left_out if is_left_out else demand)[order.offer] += order.amount.amount
-        # Orders in the running share the offer pro rata. Those left out share what the others leave
-        # unsold, and are void if nothing is left.
+        # Orders that may still be filled share the offer pro rata. Those left out share the face
+        # value that remains unsold, and are void if none remains.
         for step, order, ending, is_left_out in unfilled:
             id_, face = order.offer, order.amount.amount
             if id_ not in self._offers or (ending and ending.is_void):
-                yield self._order(step, order, face, ending)
+                yield self._row(step, order, face, ending)
                 continue
             size = self._offers[id_].amount.amount
             if not is_left_out:
-                yield self._order(step, order, _scaled(face, size, demand[id_]), ending)
-            elif unsold := _scaled(face, max(0, size - demand[id_]), left_out[id_]):
-                yield self._order(step, order, unsold, ending)
+                yield self._row(step, order, _pro_rata(face, size, demand[id_]), ending)
+            elif unsold := _pro_rata(face, max(0, size - demand[id_]), left_out[id_]):
+                yield self._row(step, order, unsold, ending)
             else:
                 is_excluded = step.code in _EXCLUSIONS
                 excuse = Ending("excluded" if is_excluded else "replaced", step.code)
-                yield self._order(step, order, face, excuse)
+                yield self._row(step, order, face, excuse)
 
     def _has_used_fallback(
         self, step: RequestRow, order: Order, shares: Counter[tuple[str, str]]
     ) -> bool:
-        """Whether the ledger has a verb's order in its securities account, not the planned one."""
+        """Whether the order was paid from its fallback account instead of the planned cash account.
+        The ledger then lists it, open or allotted, under its securities account."""
         offer = self._books.offers.get(order.offer)
         is_open = offer is not None and order.securities_account in offer.orders
         return step.succeeded and (is_open or shares[order.offer, order.securities_account] > 0)
@@ -237,11 +250,12 @@ class Sales:
             return Ending("cancelled")
         if not step.succeeded:
             return _untimed_refusal(step) or (Ending("missed-offer") if is_closed else None)
-        is_withdrawn = offer is not None and _ends(order)[0] not in offer.orders
+        is_withdrawn = offer is not None and _order_accounts(order)[0] not in offer.orders
         return Ending("not-allotted") if is_closed or is_allotted or is_withdrawn else None
 
-    def _order(self, step: RequestRow, order: Order, face: int, ending: Ending | None) -> Movement:
-        """The row of ``face`` of an order. It is owed if a timely offer would have taken it."""
+    def _row(self, step: RequestRow, order: Order, face: int, ending: Ending | None) -> Movement:
+        """Build the row for the face value ``face`` of an order without allotment. The row counts
+        as owed if the order would have been accepted, had it or its offer come in time."""
         series, opening = self._series[order.amount.asset], self._offers.get(order.offer)
         cash = None
         if opening and opening.settlement_date < series.maturity_date:
@@ -250,7 +264,7 @@ class Sales:
                 cash = terms.rounded(series, face * price)
         never_opened = opening is not None and order.offer not in self._books.offers
         is_lost = not step.succeeded and (ending is None or (never_opened and not ending.is_void))
-        share = Share(*_ends(order), face, cash, reserved=0)
+        share = Share(*_order_accounts(order), face, cash, reserved=0)
         return replace(
             filled(series, order.offer, [share], is_buyback=isinstance(order, tx.Tender)),
             is_owed=is_lost,
@@ -261,19 +275,20 @@ class Sales:
         )
 
 
-def _ends(order: Order) -> tuple[str, str]:
-    """The account from which an order reserves, and the one that gets what it asks for."""
+def _order_accounts(order: Order) -> tuple[str, str]:
+    """Return the account from which an order pays or delivers, and the account that receives."""
     if isinstance(order, tx.Tender):
         return order.securities_account, order.cash_account
     return order.cash_account, order.securities_account
 
 
-def _scaled(face: int, available: int, demand: int) -> int:
+def _pro_rata(face: int, available: int, demand: int) -> int:
     """An order's pro-rata share of what is available."""
     return face * available // demand if demand > available else face
 
 
 def _untimed_refusal(step: RequestRow) -> Ending | None:
-    """The refusal of a step, as the ending of a sale's row that has no time of its own."""
+    """Return the ledger's refusal of ``step`` as an ``Ending`` without a time; None if not
+    refused."""
     ending = refusal_of(step)
     return ending and replace(ending, at_us=None)
