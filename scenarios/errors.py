@@ -27,13 +27,14 @@ class ScenarioError(msgspec.Struct, frozen=True):
     message: str
     line: int | None = None
     has_remedy: bool = False
-    """Whether the message says what to do; if not, the loader suggests skipping a file's row."""
+    """Whether the message says how to fix the error. If not, and the error is in a row of a data
+    file, the loader adds the advice to skip that row."""
     file_option: str = ""
-    """The option of a data file, as TOML, that the message suggests with ``option_advice``."""
+    """A data file's option, as TOML text, that the message tells the user to add."""
     only_new_runs: bool = False
     """Whether the error stops only new runs, so that a stored run with it still opens."""
     has_lines: bool = False
-    """Whether the message consists of lines that are each safe to print."""
+    """Whether the message is meant to have several lines. Otherwise its newlines are escaped."""
     file: str = ""
     """The base scenario file that contains ``line``; empty for the scenario itself."""
 
@@ -63,16 +64,19 @@ class ScenarioErrors(Exception):
 
 
 class Advisory(str):
-    """A warning of the loader about files that earlier releases loaded in silence. The Python API
-    and the test kit issue it as a ``ScenarioWarning``, which a blanket filter doesn't raise."""
+    """The text of a warning about a scenario that earlier releases accepted without one.
+
+    The Python API issues it as a ``ScenarioWarning``. A general filter that turns warnings into
+    errors doesn't apply to that class, so a user's tests don't break after an upgrade.
+    """
 
 
 class AdviceText(str):
-    """Advice on a valid scenario: the type of every warning that is new since release 0.17.0.
+    """The text of a warning that only gives advice. All warnings added after 0.17.0 have this type.
 
-    The command line prints it like any warning, and Python callers get it as ``Advice``. Unlike
-    the older warnings, it can't fail a program that passed before: it is never stored in a
-    scenario or in ``Run.warnings``, and no exit code depends on it.
+    The command line prints it like any warning, and Python callers get it as ``Advice``. Unlike an
+    ``Advisory``, it is never stored in ``Run.warnings`` or a scenario, and affects no exit code. So
+    new advice can't make a user's program fail.
     """
 
 
@@ -92,7 +96,7 @@ def did_you_mean(wrong: str, known: Iterable[str]) -> str:
 
 
 def _known_names(wrong: str, names: list[str]) -> str:
-    """List the names. Of too many, prefer those that contain ``wrong``, or begin as it does."""
+    """A hint that lists the known names or, if they are too many, those most like ``wrong``."""
     if len(names) <= MAX_LISTED:
         return f"; known: {', '.join(names)}" if names else ""
     word = _spelling(wrong)
@@ -108,10 +112,8 @@ def _known_names(wrong: str, names: list[str]) -> str:
 def typing_hint(wrong: str, known: Iterable[str]) -> str:
     """A hint such as ``; did you mean "mof"?`` if ``wrong`` misspells a name; otherwise "".
 
-    This is the only source of such hints. It requires that exactly one name is one typing error
-    away or has another ending, because users follow a hint, and a looser match can mean the
-    opposite: ``revoke`` for ``revive``, ``max_`` for ``min_``, or ``countries`` for
-    ``barred_countries``.
+    A hint is given only if exactly one name is one typing error away or has another ending. Users
+    follow hints, and a looser match can mean the opposite, such as ``revoke`` for ``revive``.
     """
     names = sorted(known)
     near = [name for name in names if is_mistyped(wrong, name)]
@@ -140,8 +142,8 @@ def is_mistyped(wrong: str, right: str) -> bool:
 
 
 def _has_other_ending(wrong: str, right: str) -> bool:
-    """Whether ``wrong`` is ``right`` in the other grammatical number, such as ``currency`` for
-    ``currencies``, or a long name that lacks the end of its last word."""
+    """Whether one name is the plural of the other, as ``currencies`` is of ``currency``, or
+    ``wrong`` only lacks a short ending (at most a third of its own length)."""
     wrong, right = _spelling(wrong), _spelling(right)
     if wrong.removesuffix("y") + "ies" == right or right.removesuffix("y") + "ies" == wrong:
         return True

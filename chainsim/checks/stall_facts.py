@@ -1,11 +1,12 @@
-"""The data types that describe a stall of an opaque protocol, as they appear in ``--json``.
+"""The data types of the report on a *stall*: a run that made no progress for too long.
 
-A *stall* is an overlong wait for progress. An *opaque* protocol is one whose messages the checks
-can't interpret, so they list what they observed instead of naming a cause. A *claim* is a value
-that such a protocol declares to the checks, and a *token* stands for a batch of requests.
+For a built-in protocol, the liveness check can name the cause. It can't interpret the messages of
+other (*opaque*) protocols, such as a user's own, so it reports what it observed instead: timers,
+messages and faults. ``StallFacts`` is the root of that report, which appears in ``--json``.
 
-Times are virtual microseconds. *Recent* means from ``StallFacts.recent_us`` on. A *working*
-validator is honest and running.
+A *claim* is a value that such a protocol reports to the checks, such as its vote. A *token* is a
+string that stands for a batch of requests. A *working* validator is honest and running. Times are
+virtual microseconds, and *recent* means from ``StallFacts.recent_us`` on.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ Trend = Literal["constant", "growing", "varying"]
 
 
 class Section(Struct, frozen=True):
-    """A heading, and the sentences that word some of the facts."""
+    """A part of the report as text: a heading and its sentences."""
 
     title: str
     lines: tuple[str, ...]
@@ -40,8 +41,8 @@ class FaultPeriod(Struct, frozen=True):
 
 
 class ByzantineActs(Struct, frozen=True):
-    """The messages of one kind that a Byzantine validator altered or replayed, with its note on
-    the last. ``kind`` and ``receivers`` are empty for acts that send nothing."""
+    """The messages of one kind that a Byzantine validator altered or replayed. ``last`` describes
+    the latest such act. ``kind`` and ``receivers`` are empty for acts that send nothing."""
 
     node: NodeId
     kind: str
@@ -57,9 +58,9 @@ class TimerFacts(Struct, frozen=True, kw_only=True):
 
     name: str
     state: TimerState
-    """Recently, the timer has fired (firing); was only set again, in one view and height
-    (postponed) or in changing ones (renewed); or just ran (pending). Otherwise it has fired for the
-    last time, was cancelled, or was lost in a restart."""
+    """``firing``: it expired recently. ``postponed``: it keeps being restarted, in the same view
+    and height. ``renewed``: the same, but view or height changes. ``pending``: it is simply
+    running. A timer that is over has ``fired``, was ``cancelled``, or was ``lost`` in a restart."""
     is_pending: bool
     at_us: int
     """When a running timer is due, or when any other ended."""
@@ -84,7 +85,7 @@ class NodeFacts(Struct, frozen=True, kw_only=True):
     """The last leader that the validator named; empty if it named none."""
     restarts_us: tuple[int, ...]
     claims: tuple[tuple[str, str], ...] = ()
-    """The key and JSON value of its last claim of each family, such as ``vote/…``."""
+    """(key, JSON value) of its last claim for each prefix of keys, such as ``vote/…``."""
     timers: tuple[TimerFacts, ...] = ()
 
 
@@ -102,7 +103,7 @@ class LastMessage(Struct, frozen=True):
 
 
 class OngoingKind(Struct, frozen=True, kw_only=True):
-    """A kind of message that honest validators, or else Byzantine ones, have recently sent."""
+    """A kind of message that is still being sent. Honest and Byzantine senders are listed apart."""
 
     kind: str
     is_byzantine: bool
@@ -111,18 +112,19 @@ class OngoingKind(Struct, frozen=True, kw_only=True):
     count: int
     """The number of recent messages, counted once for each receiver."""
     answered: int
-    """The number of them on which the receiver sent anything."""
+    """The number of those messages to which the receiver reacted by sending something."""
     answered_us: int | None
-    """When the last one that got a response arrived, recently or not; None if none was seen."""
+    """When the last message that got a reaction arrived, even if not recently; None if none did."""
     is_one_way: bool
-    """Whether none got a response, though most working validators sent some during progress."""
+    """Whether none got a reaction, although most working validators sent this kind while the
+    network was still making progress."""
     is_repeated: bool
     """Whether most of these messages equal an earlier one on the same link."""
     reactions: tuple[tuple[NodeId, tuple[str, ...]], ...]
     """For each working validator that received some: the usual kinds that it sent in response."""
     lapsed: tuple[tuple[NodeId, int | None], ...]
-    """If most working validators repeat the kind or respond with it: the others, each with the
-    time at which it was last seen to send one."""
+    """The validators that have stopped sending this kind while most others still send it, each with
+    the time of its last such message."""
     last: tuple[LastMessage, ...]
     """The last message of each sender, the latest first."""
 
@@ -136,20 +138,21 @@ class StoppedKind(Struct, frozen=True):
 
 
 class Conflict(Struct, frozen=True):
-    """A vote, or other claim about the validator itself, for which validators differ."""
+    """A claim, such as a vote, on which validators differ; each value lists who claimed it."""
 
     key: str
     values: tuple[tuple[str, Nodes], ...]
 
 
 class RequestFacts(Struct, frozen=True):
-    """The path through an external protocol of the overdue request or, if no block was decided
-    recently, of all undecided requests."""
+    """How far the overdue request got in an external protocol. If no block was decided recently,
+    this covers all undecided requests."""
 
     count: int
     submitted_to: Nodes
     carried_by: tuple[tuple[str, Nodes, int], ...] | None
-    """(kind, senders, last time) of messages with their tokens; None if none shows any token."""
+    """(kind, senders, last time) of the messages that contained these requests' tokens. None if
+    the protocol's messages show no tokens at all."""
 
 
 class StallFacts(Struct, frozen=True, kw_only=True):

@@ -123,7 +123,8 @@ class SendQueue:
         """Waits for messages, and returns as many frames as fit into one write."""
         if not self.bytes:
             await self._senders.park()
-        await trio.lowlevel.checkpoint_if_cancelled()  # a replaced connection would lose them
+        # If this connection was replaced meanwhile, stop before taking frames that it can't send.
+        await trio.lowlevel.checkpoint_if_cancelled()
         taken = bytearray()
         for queue, limit in zip(self._queues, (CHUNK, REQUESTS_CHUNK), strict=True):
             while queue and len(taken) < limit:
@@ -251,7 +252,8 @@ class Endpoint:
         raise trio.TooSlowError
 
     async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
-        """The handshake: exchanges proofs of newer committees, then admission decisions."""
+        """Exchanges greetings: first proofs of newer validator sets, so that each side knows the
+        current keys, and then whether each admits the other. ``calls`` is true for the dialler."""
         heard: Greeting | None = None
         # The sides take turns, two greetings each; the caller begins.
         for speaks in (calls, not calls) * 2:
@@ -281,7 +283,7 @@ class Endpoint:
         connection = _Connection(peer, stream)
         ended: list[Exception] = []
 
-        async def until_gone(loop: Callable[[_Connection], Awaitable[None]]) -> None:
+        async def run_until_closed(loop: Callable[[_Connection], Awaitable[None]]) -> None:
             try:
                 await loop(connection)
             except _CONNECTION_ERRORS as error:
@@ -295,7 +297,7 @@ class Endpoint:
         async with trio.open_nursery() as nursery:
             scope = self._current[peer.id] = nursery.cancel_scope
             for loop in (self._send_loop, self._receive_loop, self._watchdog):
-                nursery.start_soon(until_gone, loop)
+                nursery.start_soon(run_until_closed, loop)
         if self._current.get(peer.id) is scope:
             del self._current[peer.id]
             log.info("peer-disconnected", peer=peer.id)

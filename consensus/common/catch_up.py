@@ -1,13 +1,14 @@
-"""Repairs the loss of messages, and lets a lagging replica catch up (rules 16 and 17).
+"""Repairs the loss of messages, and lets a lagging replica catch up.
 
-No message is retransmitted by a timer of its own. A replica that lacks something, or makes no
-progress, sends a STATUS that says what it has. Peers resend what two successive STATUS report as
-missing; what only one lacks may still be on its way. So a single lost message leaves no replica
-behind, and a busy healthy network needs no resends. An idle one needs few STATUS (``back_off``).
+Messages have no retransmission timers. Instead, a replica that lacks something or makes no progress
+sends a periodic STATUS, which lists what it has. Peers resend an item only if two successive STATUS
+messages lack it, because after one it may still be on its way. So a healthy network needs no
+resends. An idle replica sends STATUS ever more rarely, which is called its *back-off*.
 
 Missed blocks are sent as *certified batches*: with the quorum of votes that decided them, so the
-receiver needn't trust the sender. A peer's mere word that it is ahead is only a *claim*. A
-*follower* is a node outside the committee; its STATUS is unsigned.
+receiver needn't trust the sender. A peer's unproven statement that it is ahead is a *claim*. A
+*follower* is a node outside the committee (validator set); its STATUS is unsigned. Rule numbers
+refer to ``consensus/pbft/README.md``, where rules 16 and 17 describe this module.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ SILENCE: Final = 4
 """The number of status intervals that count as a long silence. After one, a peer's STATUS is
 accepted even if it shows less progress, and a stalled replica sends its own to every known node."""
 CLAIM_INTERVALS: Final = 8
-"""Status intervals for which an unproven lag is believed against a quorum's word. This leaves time
-to fetch the proof, even if some messages are lost."""
+"""The number of status intervals for which a replica believes a claim that it lags, although a
+quorum reports the same height as its own. This leaves time to fetch a proof despite losses."""
 QUESTIONS_PER_FOLLOWER: Final = 16
 """Maximum distinct unsigned STATUS messages answered per sender and half status interval."""
 BATCHES_AHEAD: Final = DEFAULT_LIMITS.batches_ahead
@@ -68,7 +69,7 @@ class CatchUp(ABC, Generic[C]):
         self._proven: Sequence = 0
         """The highest sequence that others have provably executed."""
         self._doubts = 0
-        """The status intervals since the last claim in which a quorum has contradicted it."""
+        """The number of status intervals in which a quorum has contradicted the last claim."""
         self._progress: tuple[int, bool, int, int] = (-1, True, -1, -1)
         """(view, active, executed, stable) at the last expiry of the status timer."""
         self._followers: Final = Answers(core.parameters.status_interval_us // 2)
@@ -80,7 +81,7 @@ class CatchUp(ABC, Generic[C]):
         self._ticks_us = (0, 0)
         """The last two expiries of the status timer."""
         self._turn_us: int | None = None
-        """When a peer last lacked data that the members take turns to send."""
+        """When ``is_my_turn`` was last called, which means that a peer lacked something."""
         self._silent = 0
         """Consecutive status intervals without progress and without a STATUS from this epoch."""
         self.back_off: Final = BackOff(core, self._previous, self._heard_us)
@@ -164,15 +165,16 @@ class CatchUp(ABC, Generic[C]):
         self._doubts = 0
 
     def _expire_claim(self) -> None:
-        """Drop an unproven target while a quorum keeps confirming this replica's state. If the
-        claim was true, these confirmations end, and the replica asks again (rule 17)."""
+        """Stop trying to reach a claimed height if a quorum keeps reporting this replica's own
+        height. If the claim was true after all, those reports end, and the replica asks again."""
         if self._target > max(self._proven, self.core.executed) and self.back_off.is_confirmed:
             self._doubts += 1
             if self._doubts >= CLAIM_INTERVALS:
                 self._target = self._proven
 
     def behind_epoch(self) -> None:
-        """Record a claim of a later epoch, in which the known committee may have been replaced."""
+        """Record a claim that a later epoch has begun. Its committee may be unknown here, so the
+        next STATUS goes to every known node."""
         self._claimed(self.core.executed + 1)
         self._silent = SILENCE
 
@@ -219,9 +221,8 @@ class CatchUp(ABC, Generic[C]):
             core.out.append(Broadcast(listeners, status))
 
     def _listeners(self) -> tuple[NodeId, ...]:
-        """The recipients of STATUS: the current and the newest proven committee. If they stay
-        silent, add all nodes of the directory, as the committee may have been replaced (rule
-        29)."""
+        """The recipients of STATUS: the current and the newest proven committee. After a long
+        silence they may all have been replaced, so every known node is added (rule 29)."""
         core = self.core
         listeners = dict.fromkeys((*core.others, *core.configurations.newest.others(core.id)))
         if self._silent >= SILENCE:
@@ -240,7 +241,9 @@ class CatchUp(ABC, Generic[C]):
             or core.executed >= core.checkpoints.next_boundary()
         )
 
-    # -- idle time ---------------------------------------------------------------------
+    # -- skipping idle time ------------------------------------------------------------
+    # The simulator jumps over time in which replicas only repeat themselves. It uses these methods
+    # to detect such repetition, and to bring the replica up to date afterwards.
 
     def state(self) -> object:
         """The state that determines this replica's STATUS and what it resends to peers."""
@@ -256,17 +259,16 @@ class CatchUp(ABC, Generic[C]):
         return took_us if interval_us <= took_us < 2 * interval_us else None
 
     def short_period_us(self) -> int | None:
-        """The time in which a stalled replica sends all that it will ever repeat; None if it has
-        backed off, or may be holding back an answer.
+        """How long a stalled replica must be observed to see every message that it will repeat.
 
-        Without back-off, STATUS goes out at every interval, and the second one gets all resends.
-        So a few intervals without a change show that none will come, whatever the committee's size.
+        A few status intervals suffice, since the second STATUS already gets all resends. Returns
+        None if that doesn't hold: the replica has backed off, or may yet send a delayed answer.
         """
         core, interval_us = self.core, self.core.parameters.status_interval_us
         period_us = SILENCE * interval_us
         if len(core.directory) > core.committee.n:
             period_us *= 2  # nodes outside the committee get only one STATUS for each silence
-        # A lagging peer may hear only one member, whose turn can be n - f STATUS away.
+        # Members answer a lagging peer in rotation, so this one's turn may be n - f STATUS away.
         if self._turn_us is not None and core.now_us - self._turn_us <= period_us:
             return None
         # A large block is not resent while it may still be under way.
@@ -277,7 +279,7 @@ class CatchUp(ABC, Generic[C]):
     def skip(self, skip: Skip) -> None:
         """Update time stamps and counters as if the STATUS of the skipped idle time were sent."""
         core, moved_us = self.core, skip.moved_us[STATUS]
-        # A peer that was silent in the sample stays silent, however recently it was cut off.
+        # Only peers that were heard while the repetition was observed would have kept sending.
         longest_us = IDLE_INTERVALS * core.parameters.status_interval_us
         recent_us = core.now_us - min(longest_us, skip.sampled_us or longest_us)
         for asker, (sender, at_us) in self._attempted.items():
@@ -297,8 +299,8 @@ class CatchUp(ABC, Generic[C]):
     def on_status(self, message: Status) -> None:
         """Resend what both this STATUS and the previous one report as missing.
 
-        A STATUS that follows the last one too soon is dropped, because answers are many times
-        larger than the question (rule 32).
+        A STATUS that follows the last one too soon is dropped. Answers are many times larger than a
+        STATUS, so a flood of them would exhaust this replica's link (rule 32).
         """
         core, back_off = self.core, self.back_off
         if back_off.active and back_off.renews(message):
@@ -354,7 +356,7 @@ class CatchUp(ABC, Generic[C]):
         self._attempts[asker] = self._attempts.get(asker, 0) + 1
         self._attempted[asker] = message.sender, core.now_us
         self._resend_blocks(message, message)
-        core.membership.newcomers.note(message)  # only now, as the answer depends on the last one
+        core.membership.newcomers.note(message)  # after the answer, which uses the old height
         self._resend_stable(message, message)
 
     def _is_plausible(self, message: Status) -> bool:
@@ -385,7 +387,8 @@ class CatchUp(ABC, Generic[C]):
         return not self.core.votes or in_mask(self.core.position, mask)
 
     def _resend_blocks(self, before: Status, now: Status) -> None:
-        """Send blocks to a lagging peer, or retain history if it must fetch a state (rule 22)."""
+        """Send blocks to a lagging peer. If it is so far behind that it must fetch a snapshot
+        instead, renew its *lease*, which keeps the history that it needs here (rule 22)."""
         core = self.core
         is_far = core.store is not None and core.stable - now.executed > core.parameters.window
         if is_far and not self.feed.is_gaining(now):

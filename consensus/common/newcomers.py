@@ -1,12 +1,15 @@
-"""Sends a future member the last blocks of the epoch unasked, so that it can vote at once.
+"""Pushes the last blocks of an epoch to a validator that is about to join, so that it can vote at
+once.
 
-A non-member asks for blocks only once per status interval, and the empty blocks that end an epoch
-(one committee's term) take far less time. So the *newcomer* would enter its epoch late, when a
-quorum may already need its vote (rule 28). Everything that is sent here comes with its proof. A
-loss is repaired once the newcomer's STATUS messages show no progress.
+An epoch is the term of one committee (validator set), and a *newcomer* is a node that joins with
+the next epoch. A non-member normally asks for blocks by reporting its height in a periodic STATUS
+message. But the empty blocks that end an epoch take far less time than that period. The newcomer
+would therefore enter its epoch late, when a quorum may already need its vote.
 
-On a narrow link, the votes of the new epoch queue behind these blocks. So care is taken that no
-block is sent both here and in answer to the newcomer's own requests (``block_feed``).
+So the members send it these blocks unasked, each with its proof. Lost blocks are sent again once
+the newcomer's STATUS messages show no progress. On a slow link, the new epoch's votes queue behind
+the blocks, so no block is sent both here and by ``block_feed``, which answers the newcomer's own
+requests. This is rule 28 of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -37,20 +40,21 @@ class Newcomers:
         """The progress of each known non-member."""
 
     def note(self, status: Status) -> None:
-        """Record the height in a non-member's STATUS. As that may be forged, the record never
-        falls, so that no block is sent twice, and never passes the local height."""
+        """Record the height in a non-member's STATUS. The message may be forged, so the record is
+        capped at the local height. It never falls, or blocks could be sent twice."""
         height = min(status.executed, self.core.executed)
         known = self._heights.get(status.sender, Progress())
         self._heights[status.sender] = known._replace(reported=max(height, known.reported))
 
     def expected_height(self, peer: NodeId, executed: Sequence) -> Sequence:
-        """The height that a non-member at ``executed`` will reach with the blocks under way. If it
-        has made no progress since its last STATUS, they count as lost."""
+        """The height that a peer, which reports ``executed``, will reach once the pushed blocks
+        arrive. If it has made no progress since its last STATUS, those blocks count as lost."""
         known = self._heights.get(peer, Progress())
         return max(executed, known.sent) if executed > known.reported else executed
 
     def send_blocks(self, coming: Committee) -> None:
-        """After executing a block, send the newcomers of ``coming`` the blocks that they lack."""
+        """After executing a block, send the newcomers of the ``coming`` committee the blocks that
+        they lack."""
         core = self.core
         for newcomer in self._following(core.committee, coming):
             known = self._heights[newcomer]
@@ -68,7 +72,8 @@ class Newcomers:
                 core.membership.prove(newcomer, ended.epoch)
 
     def _following(self, old: Committee, new: Committee) -> list[NodeId]:
-        """The newcomers that follow the chain closely. The others catch up by rules 17 and 22."""
+        """The newcomers that are only a few blocks behind. Those further behind catch up in the
+        usual way, by asking for blocks or a state transfer."""
         if not self.core.quick_handover:
             return []
         lowest = max(0, self.core.executed - self.core.limits.blocks_per_resend)
@@ -77,7 +82,7 @@ class Newcomers:
 
     def _is_sender(self, committee: Committee, height: Sequence) -> bool:
         """Whether this replica sends the block at ``height``. The members take turns, to spread the
-        load over their links. Each block has one sender more than may fail."""
+        load over their links. If f members may fail, each block has f + 1 senders."""
         position = committee.position(self.core.id)
         may_fail = committee.n - committee.quorum
         return position >= 0 and (position - height) % committee.n <= may_fail

@@ -1,7 +1,8 @@
 """Translates the cells of a data file that name parties and assets into a scenario's ids.
 
-An asset is a currency or a *series*, such as one bond. The file's option ``names`` maps its
-spellings to ids, and the ``Directory`` knows the scenario's own. ``OptionNeeded`` refuses a file,
+An asset is a currency or a *series*, such as one bond issue. A cell such as "Bank A Ltd" is first
+looked up in the file's option ``names``, with which the user maps spellings to ids, and then in the
+``Directory`` of the scenario's parties and assets. If that fails, ``OptionNeeded`` refuses the file
 and tells the user which option to add.
 """
 
@@ -44,8 +45,8 @@ ASSET_COLUMNS: Final = (
 
 
 def renamed(cell: CellEntry, options: Reading) -> str:
-    """A cell's text, or the id that the scenario's ``names`` gives for it. Raises
-    ``FileError`` for a spreadsheet's error."""
+    """Returns the id that the option ``names`` gives for a cell, or else the cell's text. Raises
+    ``FileError`` if the cell holds a spreadsheet error, such as #N/A."""
     text = f"{cell.value:f}" if isinstance(cell.value, Decimal) else str(cell.value)
     if text in ERRORS:
         raise FileError(f"the cell has the error {text}", cell.line, cell.column)
@@ -54,14 +55,15 @@ def renamed(cell: CellEntry, options: Reading) -> str:
 
 
 def currency_code(name: str, directory: Directory, *, local_signs: bool = True) -> str | None:
-    """The currency that a cell names by its code, symbol or name. ``local_signs`` such as "R" and
-    "kr" count only where a currency is expected, since they may be any other code."""
+    """The code of the currency that a cell names by its code, symbol or name; None if it names no
+    currency. Pass ``local_signs=False`` where "R" or "kr" may be something other than a symbol."""
     if name in directory.currencies:
         return name
     codes = frozenset(directory.currencies if local_signs else ()).intersection(CURRENCIES)
-    meant = _currencies_called(name, codes)
+    candidates = _currencies_called(name, codes)
     return next(
-        (code for code in meant if code in directory.currencies), meant[0] if meant else None
+        (code for code in candidates if code in directory.currencies),
+        candidates[0] if candidates else None,
     )
 
 
@@ -74,17 +76,17 @@ def _currencies_called(name: str, codes: Codes) -> tuple[str, ...]:
     return ()
 
 
-def _doubt_shared_sign(text: str, name: str, options: Reading) -> None:
-    """Report a sign such as "$" if it fits several of the scenario's currencies. ``text`` is the
-    cell, and ``name`` its translation by the option ``names``."""
-    if users := _currencies_called(name, options.codes):
-        chosen_currency(quoted(text), users, options, lambda code: {"names": {text: code}})
+def _check_ambiguous_sign(text: str, name: str, options: Reading) -> None:
+    """Warn or raise if a sign such as "$" fits several of the scenario's currencies. ``text`` is
+    the cell, and ``name`` its translation by the option ``names``."""
+    if currencies := _currencies_called(name, options.codes):
+        chosen_currency(quoted(text), currencies, options, lambda code: {"names": {text: code}})
 
 
 def series_in(text: str, directory: Directory) -> list[str]:
-    """The ids of the series that a title names, and its unknown ISINs."""
-    if whole := directory.security(text):
-        return [whole]
+    """The ids of the series that a title mentions. An unknown ISIN is returned as it is."""
+    if exact := directory.security(text):
+        return [exact]
     parts = [word for word in re.findall(r"\w[\w.-]*\w", text) if word in directory.series]
     return list(
         dict.fromkeys([*parts, *(directory.security(isin) or isin for isin in ISIN.findall(text))])
@@ -107,9 +109,11 @@ def series_and_currency(
             continue
         if earlier not in ("", asset):
             raise FileError(f"the row is ambiguous: it names both {earlier} and {asset}", line)
-    for key, name, cell in unknown:  # beside a known ISIN, a name is only a description
-        is_other = key == "isin" and "isin" in directory.series.get(series, ())
-        if not series or is_other or key == "currency":
+    # Once the series is known, an unknown name is only its description. A second ISIN or an
+    # unknown currency is still an error.
+    for key, name, cell in unknown:
+        is_second_isin = key == "isin" and "isin" in directory.series.get(series, ())
+        if not series or is_second_isin or key == "currency":
             raise unknown_security(name, cell, directory)
     return series, code
 
@@ -130,39 +134,43 @@ def refuse_unknown_assets(table: Table, options: Reading) -> None:
     """Raises ``FileError`` that lists all the currencies or securities that the scenario lacks."""
     directory, home = options.directory, options.currencies[""]
     securities = [key for key in ("isin", "asset") if key in table.headers]
-    # With both an ISIN and a name, either may identify the security, so neither is checked alone.
+    # The column of securities is checked only if there is exactly one. With both an ISIN and a
+    # name, either may identify the security.
     for key in ("currency", *securities[: len(securities) == 1]):
         cells = [cell for cell in table.column(key) if cell.line and cell.value not in ERRORS]
         counts = Counter(str(cell.value) for cell in cells)
         by_text = {str(cell.value): cell for cell in reversed(cells)}
-        meant = {text: renamed(by_text[text], options) for text, _ in counts.most_common()}
-        codes = {text: currency_code(name, directory) for text, name in meant.items()}
-        for text, name in meant.items():
+        names = {text: renamed(by_text[text], options) for text, _ in counts.most_common()}
+        codes = {text: currency_code(name, directory) for text, name in names.items()}
+        for text, name in names.items():
             if codes[text] and not directory.security(name):
-                _doubt_shared_sign(text, name, options)
+                _check_ambiguous_sign(text, name, options)
         unknown = [
-            text for text in meant if not codes[text] and not directory.security(meant[text])
+            text for text in names if not codes[text] and not directory.security(names[text])
         ]
+        # These currencies are real, but the scenario doesn't declare them.
         lacking = sorted(
             {code for code in codes.values() if code and code not in directory.currencies}
         )
         is_cash = key == "currency" or ("time" in table.headers and "quantity" not in table.headers)
-        # A single unknown security is left to the error of its row, which can suggest a spelling.
+        # Refuse the file for one unknown currency, or for two unknown securities. A single
+        # unknown security is left to the error of its row, which can suggest a spelling.
         if len(unknown) > (not is_cash):
             cell = by_text[unknown[0]]
-            shown, like = unknown[:_MAX_UNKNOWN], next(iter(directory.series), home)
+            shown, example = unknown[:_MAX_UNKNOWN], next(iter(directory.series), home)
             if is_cash:
                 text = f"unknown currency {quoted(unknown[0])} ({len(unknown):,} unknown in all); "
                 text += f"add names = {inline(dict.fromkeys(shown, 'ISO CODE'))}"
-                like = home
+                example = home
             else:
                 text = f"unknown assets ({len(unknown):,}): {listed(shown, _MAX_UNKNOWN)}; add "
                 text += "each to genesis.series, with this id, name or isin"
-            usual = next((text for text in meant if text not in unknown), unknown[0])
+            # Also offer to read only the rows of the most frequent asset, preferably a known one.
+            usual = next((text for text in names if text not in unknown), unknown[0])
             remedy: dict[str, Any] = {"where": {table.headers[key]: usual}}
             text += f"; or, to read only the {counts[usual]:,} rows of {quoted(usual)}"
             if usual in unknown:
-                text, remedy["names"] = f"{text} as {like}", {usual: like}
+                text, remedy["names"] = f"{text} as {example}", {usual: example}
             raise OptionNeeded(text, cell.line, cell.column, **remedy)
         if len(lacking) > 1:
             text = f"amounts are in {', '.join(lacking)}, which the ledger lacks; set "

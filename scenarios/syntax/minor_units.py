@@ -1,9 +1,9 @@
-"""Amounts that are written in minor units although their asset has the name of an ISO currency.
+"""Handles the exceptions in which "150 EUR" in a scenario file means 150 minor units, not 15,000.
 
-``units.parse_amount`` gives every ISO 4217 code its decimals, so "150 EUR" is 15,000 cents. That
-doesn't apply to a security (series) that is named like a currency. Nor does it apply under version
-1 of the ledger's rules, where only PKR, USD and AED have decimals. The loader converts such amounts
-in the parsed TOML (the *document*) before it reads them, and back when it writes them.
+``units.parse_amount`` gives every ISO 4217 code its decimals. That is wrong in two cases: for a
+security (series) whose id happens to be a currency code, and under version 1 of the ledger's rules,
+where only PKR, USD and AED have decimals. So the loader rewrites "150 EUR" as "1.50 EUR" in the
+parsed TOML (the *document*) before it parses amounts, and reverses this when it saves a scenario.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ def minor_codes(genesis: Any) -> frozenset[str]:
 
 
 def token_decimals(genesis: Any) -> dict[str, int]:
-    """The decimal places of every token (a currency outside ISO 4217), given a document's
-    ``genesis`` table. An invalid setting, which validation reports, counts as ``MAX_DECIMALS``, to
-    avoid further errors."""
+    """The decimal places of each token (a currency outside ISO 4217) in a ``genesis`` table."""
     stated = table_at(genesis).get("decimals", {})
     by_code = dict.fromkeys(map(str, array_at(genesis, "currencies")), 0)
     by_code |= stated if isinstance(stated, dict) else dict.fromkeys(by_code, MAX_DECIMALS)
+    # Validation reports an invalid setting. Here it counts as the maximum, so that the token's
+    # amounts don't cause further errors.
     return {
         code: places if type(places) is int and 0 <= places <= MAX_DECIMALS else MAX_DECIMALS
         for code, places in by_code.items()
@@ -59,26 +59,27 @@ def token_decimals(genesis: Any) -> dict[str, int]:
 def from_minor(
     document: Any, codes: Collection[str], series_places: Decimals = NO_DECIMALS
 ) -> list[ScenarioError]:
-    """Rewrite "150 EUR" as "1.50 EUR" for ``codes``, in place; report amounts with fractions. An
-    amount with a decimal point is in major units if ``series_places`` has its series."""
+    """Rewrite "150 EUR" as "1.50 EUR" in place, for the assets in ``codes``. Returns an error for
+    each amount with a fraction, unless ``series_places`` gives that series decimal places."""
 
     def convert(text: str) -> str:
-        return show_amount(parse_major(text, series_places) or _as_minor(parse_amount(text)))
+        return show_amount(parse_major(text, series_places) or _unscaled(parse_amount(text)))
 
     return _rewrite(document, codes, convert, "")
 
 
 def to_minor(document: Any, codes: Collection[str]) -> None:
     """The inverse of ``from_minor``."""
-    _rewrite(document, codes, _in_minor, "")
+    _rewrite(document, codes, _minor_text, "")
 
 
-def _in_minor(text: str) -> str:
+def _minor_text(text: str) -> str:
     amount = parse_amount(text)
     return f"{amount.minor} {amount.asset}"
 
 
-def _as_minor(amount: Amount) -> Amount:
+def _unscaled(amount: Amount) -> Amount:
+    """Undo the scaling by ``parse_amount``: "150 EUR", parsed as 15,000, becomes 150."""
     minor, rest = divmod(amount.minor, 10 ** CURRENCIES[amount.asset])
     if rest:
         why = "it is a series, or the chain began under rules version 1"
@@ -89,13 +90,15 @@ def _as_minor(amount: Amount) -> Amount:
 def _rewrite(
     parent: Any, codes: Collection[str], convert: Callable[[str], str], path: str
 ) -> list[ScenarioError]:
+    """Apply ``convert`` in place to each amount in ``codes`` below the table or array
+    ``parent``."""
     errors: list[ScenarioError] = []
     if not codes or not isinstance(parent, dict | list):
         return errors
     for key, value in parent.items() if isinstance(parent, dict) else enumerate(parent):
         place = f"{path}[{key}]" if isinstance(key, int) else f"{path}.{key}".lstrip(".")
         if isinstance(value, dict) and value.get("kind") == "verbs":
-            continue  # The amounts of verbs are always in major units.
+            continue  # a workload of this kind always states its amounts in major units
         if not isinstance(value, str):
             errors += _rewrite(value, codes, convert, place)
         elif _asset(value) in codes:

@@ -43,8 +43,8 @@ class BookedDeal(NamedTuple):
     date: datetime.date | None
     reference: str
     turn: int
-    """The rank of its receipt among those that changed balances. Queued payments that settle
-    together (a netting) share one turn."""
+    """The receipt's sequence number among those that changed balances, for sorting. Queued payments
+    that settle together (a netting) have the same number."""
 
 
 class DealBook:
@@ -62,15 +62,16 @@ class DealBook:
             account.id: account.cash_account for account in genesis.accounts if account.cash_account
         }
         self._references: Final[dict[tuple[str, ...], str]] = {}
-        """The senders' references. A key is (kind of deal, its id). For a bid or an order, a third
-        part is ``bid.NUMBER``, or the account from which the order reserves."""
+        """(kind of deal, its id) -> the sender's reference. Within a sale, the key of a bid has
+        the third part ``bid.NUMBER``, and the key of an order the investor's account."""
         self._booked: Final[dict[str, list[BookedDeal]]] = defaultdict(list)
         self._turn = 0
 
     def add_block(self, block: Block) -> list[BookedDeal]:
-        """Adds a live block as if it had been stored, and returns its deals."""
+        """Adds a block of a running chain, by way of the rows that a database would hold for it.
+        Returns its deals."""
         rows, booked = block_rows(block), []
-        # Position in the block -> the transaction's columns with which a ``ReceiptRow`` ends.
+        # Position in the block -> the last three fields of a ``ReceiptRow``, about the request.
         sent = {row[1]: (row[2], *row[-2:]) for row in rows["transactions"]}
         for row, receipt in zip(rows["receipts"], all_receipts(block), strict=True):
             height, position, *result, _, data = row
@@ -92,9 +93,9 @@ class DealBook:
         if postings:
             self._turn += 1
         series = self.series.get(self.subjects.asset_of(receipt.body))
-        # An auction notes the cost of each bid that it fills, in the order of their deals.
+        # An auction's receipt has a field "bid.NUMBER" for each filled bid, in the deals' order.
         bids = (name for name, cost in data.items() if name.startswith("bid.") and cost.isdigit())
-        # A move takes an investor's holding to that investor's new custodian.
+        # A *move* transfers an investor's holding to that investor's new custodian.
         moves = is_move(receipt.body, self.subjects.owners.get)
         deals = settled_deals(
             receipt.type, data, postings, series, self._cash_accounts, is_move=moves
@@ -137,8 +138,8 @@ class DealBook:
                     if holding[0] == account:
                         # The payments of a netting settle at once. Listing the credits first
                         # keeps the running balance from going negative.
-                        is_last = booked.deal.kind == "payment" and delta < 0
-                        order = booked.turn, is_last, booked.receipt.position, booked.number
+                        is_debit = booked.deal.kind == "payment" and delta < 0
+                        order = booked.turn, is_debit, booked.receipt.position, booked.number
                         changes.append((order, holding, booked))
         balances = {account: Counter(opening) for account, opening in openings.items()}
         for _, (account, asset), booked in sorted(changes):

@@ -1,12 +1,13 @@
 """Builds a transaction's *life*: the timeline from when it was due until it was final or settled.
 
-The events come from four sources: the client's record of the request (``RequestRow``), the faults
-in the run's summary, the trace (the run's log of events), and the chain's receipts. In the trace,
-``Signed`` records a signed message, and ``Reached`` a milestone such as a new view.
+A typical life reads: due, sent, proposed, committed in block 7, final. The chain browser shows it
+with the faults and view changes that happened meanwhile.
 
-The trace doesn't say which requests a discarded proposal held, so only the proposals of the batch
-that was decided are shown. A validator's folder has no clients' records, so there a life begins
-with its block.
+The events come from the client's record of the request (``RequestRow``), the run's summary, the
+chain's receipts, and the *trace*, the run's log of events. There, ``Signed`` records a signed
+message, and ``Reached`` a protocol step such as a new view. Only the proposals of the decided batch
+are shown, because the trace doesn't list the requests of other batches. A chain that is read from a
+real validator's folder has no clients' records, so there a life begins with its block.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ WAITS: Final = {
     "consensus": "for the validators to agree",
     "reply": "for the replies",
 }
-"""The parts of a request's wait, by their columns in the table ``requests``."""
+"""The stages of a request's wait -> their wording. Each is a field ``<key>_us`` of
+``RequestRow``."""
 _VIEW_EVENTS: Final = {
     "view-change-started": "{nodes} asked for {view}, to replace the leader",
     "new-view-entered": "{view} began",
@@ -57,7 +59,7 @@ _TIME: Final = attrgetter("at_us")
 
 
 class Lives:
-    """Adds postings and lives to the entries of one chain."""
+    """Turns the entries of a chain's list of transactions into detailed ``Transaction`` views."""
 
     def __init__(self, entries: Entries, blocks: BlockReader) -> None:
         self._entries: Final = entries
@@ -125,7 +127,7 @@ class Lives:
         elif entry.hash:
             notes += ("No client's record says when it was sent or became final.",)
         if receipt:
-            notes += tuple(self._namesakes(receipt))
+            notes += tuple(self._id_clash_notes(receipt))
             if request:
                 events += self._proposals(receipt.height, request, records)
             events += self._on_chain(receipt)
@@ -134,9 +136,8 @@ class Lives:
                 Posting(row.account, row.partition, source.amount(row.delta, row.asset))
                 for row in rows
             )
-            # A payment from a replayed log has another id on the ledger if its reference is no
-            # valid id, so both are listed.
-            # The ledger knows a log's row by another id if its reference is no valid one.
+            # A payment imported from a user's log gets a new id if its reference in the log is not
+            # a valid id. List both.
             steps = (stage.receipt for stage in self._entries.outcomes.stages(receipt))
             logged = map(self._entries.log_reference, steps)
             references = filter(None, (*logged, *references_of(receipt)))
@@ -161,10 +162,10 @@ class Lives:
             if isinstance(record, Signed)
             and (record.type, record.node, record.sequence) == this_request
         }
-        # The first record is of the first sending, which may follow ``sent_us`` after an fsync.
+        # Skip the original send. Its record can be later than ``sent_us``, so times can't tell.
         retries = sorted(sendings)[1:]
         if len(retries) > _LISTED_RETRIES:
-            # Retries in skipped idle time have no records, so their number is unknown.
+            # The simulator skips idle time without recording retries, so no count is given.
             text = f"sent again, and then repeatedly for {seconds(retries[-1] - retries[0])}"
             yield Event(retries[0], "sent-again", text)
         else:
@@ -209,8 +210,8 @@ class Lives:
                 yield Event(period.from_us, "outage", text)
 
     def _proposals(self, height: int, request: RequestRow, records: list[Record]) -> list[Event]:
-        """The proposals of the batch in a block: one for each view in the trace, or else one whose
-        time is inferred."""
+        """The events at which the block at ``height`` was proposed, one for each view. If the trace
+        has none, one event is inferred from the client's record or the block's time."""
         header, protocol = self._source.headers[height], self._source.protocol
         digest = bytes.fromhex(header.batch_digest)
         by_view: dict[int, Event] = {}
@@ -226,16 +227,16 @@ class Lives:
             at_us = header.time_us
             if self._source.is_collected or not request.sent_us < at_us < request.executed_us:
                 return []
-        # The leader of a later view of PBFT may only have repeated another one's proposal.
-        # ``specified`` marks PBFT, of which chainsim has a second, independent specification.
-        is_first = not (header.view and protocol and protocol.specified)
-        proposer = self._blocks.proposer(header) if is_first else None
+        # After a PBFT view change, the new leader may only have repeated an earlier proposal, so
+        # it is not named. ``protocol.specified`` is true for PBFT.
+        is_proposer_known = not (header.view and protocol and protocol.specified)
+        proposer = self._blocks.proposer(header) if is_proposer_known else None
         text = f"proposed by {proposer}" if proposer else "proposed"
         return [Event(at_us, "proposed", text)]
 
-    def _namesakes(self, receipt: ReceiptRow) -> Iterator[str]:
-        """Yields a warning if a different queued payment has this request's name as its id. A
-        payment's default id looks like a request's name, but is counted separately."""
+    def _id_clash_notes(self, receipt: ReceiptRow) -> Iterator[str]:
+        """Yields a note if this request's id is also the id of a different queued payment. The two
+        kinds of id look alike, but are numbered separately."""
         name = id_of(receipt)
         payment = self._entries.outcomes.payment(name)
         if payment and payment.order != receipt.order:
@@ -245,17 +246,17 @@ class Lives:
             )
 
     def _on_chain(self, receipt: ReceiptRow) -> Iterator[Event]:
-        """Yields the events on the chain: the opening of the transaction's payment or trade, its
-        own block, and each later receipt that concerns it."""
+        """Yields the events on the chain: the earlier transaction, if any, that began this payment
+        or trade; this transaction's block; and each later receipt that concerns it."""
         source, outcomes, height = self._source, self._entries.outcomes, receipt.height
         opener = outcomes.opener(receipt)
         if opener.order < receipt.order:
             text = f"{id_of(opener)}: {self._entries.line(opener)}"
             yield Event(source.executed_us(opener.height), "opened", text, id_of(opener))
         at_us = source.executed_us(height)
-        own, *later = outcomes.stages(receipt)
+        first, *later = outcomes.stages(receipt)
         text = f"committed in block {height}"
-        is_left_waiting = own.outcome == "waiting" and not (
+        is_left_waiting = first.outcome == "waiting" and not (
             later and later[0].receipt.height == height
         )
         if is_left_waiting and receipt.type in QUEUEING:

@@ -64,7 +64,8 @@ class Statements:
                 for leg in trade.legs:
                     terms = trade.id, owners.get(leg.target), source.amount(leg.amount, leg.asset)
                     reserved[leg.source, leg.asset].append(Reservation("trade", *terms))
-        # A placement is an investor's order in an offer; its key ends with (offer, account).
+        # A placement is an investor's order in a fixed-price sale (an offer). Its key ends with
+        # (offer, account).
         for (*_, id_, account), order in state.entries(kinds.PLACEMENT).items():
             offer = state.get(kinds.OFFER, id_)
             series = source.assets[offer.series] if offer else None
@@ -119,8 +120,8 @@ class Statements:
     def _cause(
         self, receipts: list[ReceiptRow], index: int, account: str, asset: str
     ) -> tuple[str, str]:
-        """The id and the description of the receipt at ``index``. A netting is described by those
-        of its payments that concern this account and asset."""
+        """The id and description to show for the receipt at ``index``. For a netting, show only the
+        netted payments that involve this account and asset."""
         receipt, entries = receipts[index], self._entries
         if receipt.type != NETTING:
             return id_of(receipt), entries.line(receipt)

@@ -1,7 +1,9 @@
 """Checks that clients and validators use their timers as the protocol requires.
 
-These parts of the liveness check find clients that don't retransmit, validators that keep changing
-views on a healthy network, and time-outs that don't double after an expiry or don't fall back.
+Each class is one part of the liveness check, and follows the run's trace. They find clients that
+don't retransmit, validators that keep changing views on a healthy network, and time-outs that fail
+to double after an expiry or to shrink again afterwards. Rule numbers refer to
+``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -48,12 +50,11 @@ class ClientTimers(Rules):
         no trace records."""
         for client, number in self._sent_us:
             if record.node in ("", client):  # "" stands for all nodes
-                # A client tries its entry nodes (those that relay its requests) in turn. The
-                # simulator skips whole turns, so the last skipped retransmission can lie after
-                # the end of the skipped time.
-                further_nodes = len(self._context.entry_nodes.get(client, ())[1:])
-                rest_of_turn_us = further_nodes * self._context.client_retry_us
-                self._sent_us[client, number] = record.at_us + rest_of_turn_us
+                # A client tries its entry nodes (which relay its requests) one after another. The
+                # simulator skips whole cycles through them, so allow for the rest of a cycle.
+                other_nodes = len(self._context.entry_nodes.get(client, ())[1:])
+                rest_of_cycle_us = other_nodes * self._context.client_retry_us
+                self._sent_us[client, number] = record.at_us + rest_of_cycle_us
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         for client, number in self._sent_us:
@@ -78,6 +79,7 @@ class ClientTimers(Rules):
         excess_us = silent_us - 2 * retry_us
         if excess_us <= 0 or not cluster.has_reliable_timers(client):
             return
+        # A busy CPU excuses some further delay.
         if excess_us > 2 * cluster.bounds.processing_us(client, sent_us):
             what = (
                 f"sent request {number} at {moment(self._context.clock, sent_us)} and not again "
@@ -88,20 +90,19 @@ class ClientTimers(Rules):
             self._first.setdefault(client, finding)
 
     def _retry_us(self, waited_us: int) -> int:
-        """The longest retransmission interval for a request that has been open for
-        ``waited_us``."""
+        """The longest allowed retry interval for a request that has been open for ``waited_us``.
+        Clients back off: first by doubling, and then in proportion to the wait, up to a cap."""
         doubled_us = self._context.parameters.request_timeout_us << MAX_DOUBLINGS
         return min(max(doubled_us, waited_us // SILENCE_SHARE), self._context.client_retry_us)
 
 
 class ViewsSettle(Rules):
-    """Finds validators that keep leaving views that could have worked."""
+    """Finds livelock: validators that keep leaving views in which a quorum could make progress."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._abandoned: Final[dict[NodeId, tuple[Reached, Sequence]]] = {}
-        """Each validator's last departure from a view that could have worked, and its height
-        then."""
+        """Validator -> (its last change away from such a view, its height at that time)."""
         cluster.before_view_change.append(self._on_view_change)
 
     def _on_view_change(self, record: Reached) -> None:
@@ -109,10 +110,11 @@ class ViewsSettle(Rules):
             self._abandoned[record.node] = record, self._cluster.validators[record.node].height
 
     def _could_work(self, node: NodeId) -> bool:
-        """Whether a live quorum could serve the validator in the view that it leaves."""
+        """Whether the view that ``node`` is leaving had a connected, running quorum."""
         return self._cluster.serving_quorum(node) is not None
 
     def _is_excused(self, status: NodeStatus, height: Sequence) -> bool:
+        """Whether a view change at ``height`` proved justified, given the node's final status."""
         return False
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
@@ -142,7 +144,7 @@ class ViewsSettle(Rules):
 
 
 class RoundsSettle(ViewsSettle):
-    """Finds validators that keep changing rounds although no block is needed."""
+    """Finds livelock in protocols in which each block has its own rounds instead of views."""
 
     def _could_work(self, node: NodeId) -> bool:
         return True
@@ -153,10 +155,14 @@ class RoundsSettle(ViewsSettle):
 
 
 class ViewTimeouts(Rules):
-    """Finds time-outs that have not doubled or not fallen back at the end (PBFT rule 20)."""
+    """Checks each validator's request time-out at the end of the run (PBFT rule 20).
+
+    It must double after expiries, and return to a shorter value once blocks are fast again. The
+    check tracks the lowest and highest number of doublings that the trace allows.
+    """
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
-        # Only members can start a view change, so the trace shows no expiries of others.
+        # Expiries are inferred from view changes, and only members of the validator set start any.
         members = self._context.honest.intersection(self._cluster.connectivity.committee.ids)
         for node, status in end.nodes.items():
             if node in members:

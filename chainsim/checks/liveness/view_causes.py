@@ -1,8 +1,8 @@
-"""Judges whether an honest PBFT validator had a valid cause to leave a view (rules 15, 18 to 20).
+"""Judges whether an honest PBFT validator had a valid cause to leave a view.
 
 The valid causes are that f+1 others have left, that the primary misbehaved, or that a timer of this
-view expired while work was waiting. The check ``no-needless-view-change`` calls
-``ViewChanges.objection`` for each view change, and reports any text that it returns.
+view expired while work was waiting (rules 15 and 18 to 20 of ``consensus/pbft/README.md``). The
+check ``no-needless-view-change`` calls ``ViewChanges.objection`` for each view change in the trace.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class ViewChanges(ChangeRules):
         self._left_for: dict[int, dict[NodeId, View]] = {}
         """For each epoch, the highest view for which each validator has started a change."""
         self._misbehaviour: set[tuple[NodeId, int, View]] = set()
-        """(witness, epoch, view) of misbehaviour by the primary of that view."""
+        """(observing validator, epoch, view) for each misbehaviour of that view's primary."""
         self._proposals: deque[Reached] = deque(maxlen=4 * self._context.parameters.window)
         """The latest proposals, as their primaries accepted them."""
 
@@ -58,6 +58,8 @@ class ViewChanges(ChangeRules):
         self._misbehaviour.add((record.node, epoch, view))
 
     def objection(self, record: Reached, last: Record | None) -> Words:
+        """Describe why the view change ``record`` was unjustified, or return "" if it was valid.
+        ``last`` is the validator's preceding record, which may show what triggered the change."""
         node, view, epoch = record.node, record.view, self._cluster.validators[record.node].epoch
         left_for = self._left_for.setdefault(epoch, {})
         left_for[node] = max(view, left_for.get(node, 0))
@@ -81,12 +83,11 @@ class ViewChanges(ChangeRules):
         byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
         left_for = self._left_for.get(epoch, {})
         others = sum(other != node and wanted >= view for other, wanted in left_for.items())
-        # More than f Byzantine validators need no honest one to move a validator.
+        # If more than f validators are Byzantine, they alone can make a validator join.
         return others + byzantine >= committee.weak_quorum
 
     def _stale_timer(self, timer: TimerExpired) -> Words:
-        """Describe an expired timer that was started in an earlier view; return "" for any
-        other."""
+        """An objection if the timer was left over from an earlier view; otherwise ""."""
         cluster, node, parameters = self._cluster, timer.node, self._context.parameters
         state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
         if timer.key == "new-view":
@@ -104,8 +105,8 @@ class ViewChanges(ChangeRules):
         return ""
 
     def _unfounded_timer(self, timer: TimerExpired) -> Words:
-        """Describe a timer that expired with no work pending, or under a working primary; return ""
-        for any other."""
+        """An objection if the timer expired although no work was waiting, or although the primary
+        had time to do that work; otherwise ""."""
         cluster, node, now_us = self._cluster, timer.node, timer.at_us
         state = cluster.validators[node]
         if state.entered_us is None:
@@ -127,8 +128,8 @@ class ViewChanges(ChangeRules):
         return ""
 
     def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:
-        """The time since which a node's primary has had a working quorum and no message loss. None
-        unless the primary had time to serve a request that arrived at ``arrived_us``."""
+        """Returns a time since which a node's primary has had a working quorum and no message loss,
+        provided that this sufficed to serve a request that arrived at ``arrived_us``. Else None."""
         cluster, bounds = self._cluster, self._cluster.bounds
         quorum = cluster.serving_quorum(node)
         if quorum is None or self._pending.has_backlog(arrived_us):
@@ -142,9 +143,9 @@ class ViewChanges(ChangeRules):
             return None
         if bounds.is_timely(quorum.members, since_us, self._bound.blocks_per_turn):
             return since_us
-        # The worst-case delays are too long to prove that the primary had time. It still had time
-        # if it proposed enough blocks for every client after the request had reached it (in two
-        # steps: to the backup, and on to the primary), and this node has executed those blocks.
+        # The worst-case delays can't prove that the primary had time, so look at what it did.
+        # The request reached it within two message delays (to the backup, then to the primary).
+        # If its blocks since then had room for one request of every client, it had time.
         state = cluster.validators[node]
         known_us = arrived_us + 2 * conditions.step_us
         known_us += bounds.request_queue_us(quorum.members, since_us)
@@ -152,5 +153,5 @@ class ViewChanges(ChangeRules):
             proposal.at_us > known_us and proposal.sequence <= state.height
             for proposal in self._proposals
         )
-        room = blocks * self._bound.min_batch
-        return since_us if room >= self._pending.clients else None
+        capacity = blocks * self._bound.min_batch
+        return since_us if capacity >= self._pending.clients else None

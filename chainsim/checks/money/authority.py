@@ -67,7 +67,11 @@ MIN_VALIDATORS: Final = 4
 
 
 class Authority(MoneyProperty):
-    """Checks that the sender of every successful transaction had permission for it."""
+    """Checks that the sender of every successful transaction had permission for it.
+
+    It is part of the audit, which replays the chain on its own copy of the state (``Books``). The
+    audit calls this module's functions with each transaction and its receipt (an ``AuditStep``).
+    """
 
     name = AUTHORITY
     phrase = "a party acted without authority"
@@ -80,7 +84,7 @@ class Authority(MoneyProperty):
         """The first finding that is only a warning; empty if there is none."""
 
     def on_success(self, record: Executed, step: AuditStep) -> None:
-        """Judge whether the authorities that signed a transaction are independent."""
+        """Report a transaction that needs two authorities, if one party controls both keys."""
         sole = self._origins.sole_control(step) if step.signers else None
         self._origins.follow(step)
         if sole is None or not _needs_two_authorities(step):
@@ -142,7 +146,8 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
 def approved(
     step: AuditStep, request: Request, transaction: Transaction, verifier: Verifier
 ) -> Objections:
-    """Yield objections to used, expired or invalid approvals; record the valid ones' signers."""
+    """Check a transaction's *approvals*: co-signatures that were collected in advance. Yield an
+    objection if they are reused, expired or invalid; add valid signers to ``step.signers``."""
     books, approvals, body = step.books, transaction.approvals, transaction.body
     assert approvals, "the caller ensures that there are approvals"
     content = Transaction(body, transaction.expiry_height, transaction.units).encode()
@@ -187,6 +192,7 @@ def permitted(step: AuditStep, request: Request) -> Objections:
             yield Objection(AUTHORITY, "the co-signature of {} is not valid", cosignature.party)
         else:
             step.signers += (cosignature.party,)
+    # Find the row for the sender's role, or else for its function as a validator or minter.
     row = rows.get((type_name, sender.role)) or rows.get((type_name, "any"))
     if row is None and sender.id in books.members:
         row = rows.get((type_name, "validator"))
@@ -263,6 +269,7 @@ def _schedule(books: Books, receipt: Receipt, members: dict[str, str]) -> None:
 
 
 def _update_validators(step: AuditStep, body: ValidatorUpdate) -> Objections:
+    """Yield objections to a change of the validator set, and schedule it if it succeeded."""
     books, id_ = step.books, body.validator
     members, key = dict(books.members), (body.public_key or b"").hex()
     if books.next_members is not None:
@@ -311,6 +318,7 @@ def committee_problems(books: Books, block: Block) -> Iterator[str]:
 
 
 def _removal_problems(books: Books, receipt: Receipt) -> Iterator[str]:
+    """Check and schedule the ledger's own removal of a validator whose licence is revoked."""
     id_ = dict(receipt.data).get("validator", "")
     if id_ not in books.revoked:
         yield f"{id_} has no licence that was revoked"
@@ -326,7 +334,7 @@ def _removal_problems(books: Books, receipt: Receipt) -> Iterator[str]:
 
 
 def _evidence(step: AuditStep, body: Evidence) -> Objections:
-    yield UNDECIDED  # the consensus protocol defines valid evidence; it moves no money
+    yield UNDECIDED  # either outcome is allowed: only the consensus protocol can judge evidence
 
 
 def _upgrade(step: AuditStep, body: RulesUpgrade) -> tuple[()]:

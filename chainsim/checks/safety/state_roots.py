@@ -25,7 +25,11 @@ from consensus.types import Digest, NodeId, Sequence
 
 
 class StateRoots(Check):
-    """Checks that honest validators agree on each height's state, replies and checkpoint."""
+    """Checks that honest validators agree on each height's state, replies and checkpoint.
+
+    It reads the run's trace, keeps the first digest of each kind that it sees for a height, and
+    compares all later ones with it.
+    """
 
     name = "equal-state-roots"
     phrase = "honest validators came to hold different states of the ledger"
@@ -34,12 +38,14 @@ class StateRoots(Check):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
+        # Subscribe only to these steps, and to the last vote (such as COMMIT) if votes are
+        # readable.
         self.names = ("checkpoint", "checkpoint-stable", "halted")
         if not context.protocol.opaque:
             self.names += (context.protocol.votes[-1].TYPE,)
         self._wrong: dict[NodeId, set[Sequence]] = {}
-        """The heights at which the process of each diverged validator has held a wrong state."""
-        self._muted: dict[NodeId, int] = {}
+        """Validator -> the heights at which ``diverge`` has given it a wrong state."""
+        self._stopped_at_us: dict[NodeId, int] = {}
         """The time at which each validator found its state wrong, and so had to stop voting."""
         self._voted: Counter[NodeId] = Counter()
         """The highest sequence for which each validator may have voted before it had to stop."""
@@ -50,6 +56,7 @@ class StateRoots(Check):
         self._forked_at: Sequence | None = None
         """The first height at which honest validators were seen to execute different batches."""
         self._forgotten: Counter[str] = Counter()
+        """The number of entries that ``forget`` has dropped from ``_known``, by kind of root."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed or type(record) is Installed:
@@ -60,27 +67,31 @@ class StateRoots(Check):
         elif type(record) is Diverged:
             self._wrong.setdefault(record.node, set()).add(record.block.header.height)
         elif type(record) is NodeChanged:
-            if record.state == "down":  # the replay of its disk shows which wrong blocks are left
+            if record.state == "down":
+                # After a restart, it executes its stored blocks again and reports the wrong ones.
                 self._wrong.get(record.node, set()).clear()
-                if record.node not in self._muted:  # it may have written votes that it never sent
+                # It may have stored up to a window of votes that it never sent, and sends later.
+                if record.node not in self._stopped_at_us:
                     self._voted[record.node] += self.context.parameters.window
         elif isinstance(record, Signed | Reached) and record.node in self.context.honest:
             self._on_step(record, record.type if isinstance(record, Signed) else record.event)
 
     def _on_step(self, record: Signed | Reached, step: str) -> None:
+        """Checks that a diverged validator stops voting, and compares the others' checkpoints."""
         node = record.node
-        # Earlier votes that waited for the same fsync are recorded just after the halt.
-        if type(record) is Signed and record.at_us <= self._muted.get(node, record.at_us):
+        # A vote is traced only after its fsync, so one that was cast before the validator stopped
+        # can appear just after the stop, with the same time.
+        if type(record) is Signed and record.at_us <= self._stopped_at_us.get(node, record.at_us):
             self._voted[node] = max(self._voted[node], record.sequence)
         if type(record) is Reached and cause_of(record.cause) is Cause.DIVERGED:
-            self._muted.setdefault(node, record.at_us)
+            self._stopped_at_us.setdefault(node, record.at_us)
         elif type(record) is Signed and record.sequence > self._voted[node]:  # not just sent again
             self.fail_at(record, Text("signed {} after it had found its state wrong", one(step)))
         elif step not in ("checkpoint", "checkpoint-stable"):
             return
         elif record.sequence not in self._wrong.get(node, ()):
             self._compare("checkpoint", record, record.digest)
-        elif step == "checkpoint-stable" and node not in self._muted:
+        elif step == "checkpoint-stable" and node not in self._stopped_at_us:
             what = "a stable checkpoint contradicts its state, but it did not stop voting"
             self.fail_at(record, Text(what + " (PBFT rule 11)"))
 
@@ -92,17 +103,18 @@ class StateRoots(Check):
         if self._forked_at is None and _batches_differ(record, earlier):
             self._forked_at = record.sequence  # other batches can still give the same roots
         if first != digest:
-            how = difference(record, earlier, self.shown)
-            roots = "differs from that" if how else f"{short(digest)} differs from {short(first)}"
-            why = self._diagnosis(record, earlier, how)
+            diff = difference(record, earlier, self.shown)
+            roots = "differs from that" if diff else f"{short(digest)} differs from {short(first)}"
+            why = self._diagnosis(record, earlier, diff)
             self.fail_at(record, Text("{} {} at {}: {}", what, roots, earlier.node, why))
 
-    def _diagnosis(self, record: AtHeight, earlier: AtHeight, how: Words) -> Words:
+    def _diagnosis(self, record: AtHeight, earlier: AtHeight, diff: Words) -> Words:
+        """The likely reason why two validators' roots differ. ``diff`` describes how, if known."""
         if _batches_differ(record, earlier):
             return Text("they executed different batches there")
-        if not how and self._forked_at is not None and self._forked_at <= record.sequence:
+        if not diff and self._forked_at is not None and self._forked_at <= record.sequence:
             return Text("validators executed different batches at height {}", self._forked_at)
-        why: Words = how or Text("the same batches were executed to different states")
+        why: Words = diff or Text("the same batches were executed to different states")
         for node in (record.node, earlier.node):
             if node in self._transferred:
                 taken = "{}; {} fetched the state at {} from others (PBFT rule 22)"
@@ -110,6 +122,7 @@ class StateRoots(Check):
         return why
 
     def at_end(self, end: RunEnd) -> None:
+        """Adds an example of a differing balance to the first finding."""
         self.findings[:1] = [with_balance(first, end, self.shown) for first in self.findings[:1]]
 
     def forget(self, last: Sequence) -> None:
@@ -117,9 +130,11 @@ class StateRoots(Check):
         self._known = {key: first for key, first in self._known.items() if key[1] > last}
 
     def empty(self) -> str:
+        """The reason why there was nothing to check, or ""."""
         return "" if self._forgotten or self._known else "no block was executed"
 
     def held(self) -> str:
+        """The report's line for a check that passed."""
         known = self._forgotten + Counter(what for what, _ in self._known)
         counts = f"{known['state root']:,} heights and {known['checkpoint']:,} checkpoints"
         return f"equal at {counts}{apart_from(self._wrong)}"

@@ -1,10 +1,13 @@
-"""``chainsim run --vary``: compares or ranks settings, or finds the limit of one.
+"""``chainsim run --vary PATH=VALUES``: runs a scenario with several values of a setting.
 
-Lists of values (``A,B,C``) are compared in a table. A stepped range (``every:2h``) makes a *stress
-test*, whose runs are ranked by their harm; *screening* first estimates them without consensus.
-``LOW..HIGH`` with ``--limit`` searches for the highest value that meets the limit.
+The form of the values selects one of three modes:
 
-A ``Point`` is one combination of settings, as ``PATH=VALUE`` texts, and a ``RunRow`` is one run.
+- A list (``A,B,C``) runs each value, and prints a table that compares the runs.
+- A range with a step (``every:2h``) is a *stress test*, which ranks its runs by the harm done. With
+  ``--screen``, the runs are first only estimated, without consensus, and the worst are confirmed.
+- ``LOW..HIGH`` with ``--limit`` is a *search* for the highest value at which the limit is met.
+
+A ``Point`` is one combination of settings, as ``PATH=VALUE`` texts. A ``RunRow`` is a run's result.
 """
 
 from __future__ import annotations
@@ -99,7 +102,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
 
 
 def _is_searched(path: str, values: str) -> bool:
-    """Whether the values of a setting are ``LOW..HIGH``."""
+    """Whether a setting's values are a range to search: ``LOW..HIGH``, without a step."""
     return any(RANGE in value and not is_range(path, value) for value in values_of(values))
 
 
@@ -220,25 +223,26 @@ def _draw(request: Request, rows: Sequence[RunRow]) -> None:
 
 
 def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
+    """Prints a stress test's ranking, with commands that repeat its runs, and writes its chart."""
     start = f"{output.invocation()} run {shell.quote_path(request.sources[0])}"
     is_seeded = request.seed is not None or request.seeds > 1
     settings = partial(_overrides, request)
-    repeat = partial(variants.command, start, (), seeded=is_seeded, complete=settings)
-    rows, further = rank_cells(ranking, repeat)
+    rerun_command = partial(variants.command, start, (), seeded=is_seeded, complete=settings)
+    rows, extra = rank_cells(ranking, rerun_command)
     if request.as_csv:
-        output.write(variation_export.as_csv(rows, None, further))
+        output.write(variation_export.as_csv(rows, None, extra))
     elif request.as_json:
         head = {"ranked_by": ranking.figure, "interrupted": not ranking.is_complete}
-        output.write_json(head | variation_export.as_json(rows, None, further))
+        output.write_json(head | variation_export.as_json(rows, None, extra))
     else:
         console = output.console()
-        for part in ranking_view(ranking, repeat, console.width):
+        for part in ranking_view(ranking, rerun_command, console.width):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
         if _is_page(request.chart):
             from chainsim.studies.stress.page.sheets import stress_page
 
-            page = stress_page(Analysis(ranking, variants.scenarios), repeat)
+            page = stress_page(Analysis(ranking, variants.scenarios), rerun_command)
             write_or_refuse(request.chart, page)
         else:
             from chainsim.studies.stress.page.heat_map import draw
@@ -292,14 +296,14 @@ def _searches(
     path: str,
     values: str,
 ) -> dict[Point, Capacity]:
-    """Searches the range ``values`` of setting ``path`` once for each of the ``others``,
-    until all are done or one is interrupted. The searches get equal shares of ``limit_s``."""
+    """Searches the range ``values`` of the setting ``path``, once for each combination of the other
+    varied settings (``others``). The searches share the time ``limit_s`` equally."""
     low, _, high = (part.strip() for part in values.partition(RANGE))
 
     def load_with(other: Point, seed: int | None, point: Point) -> Scenario:
         return _load(request, seed, (*other, *point))
 
-    for other in others:  # so that an error doesn't wait for the earlier searches
+    for other in others:  # validate all first, so that errors are reported at once
         load_with(other, None, (f"{path}={low}",))
     if request.tests_load:
         output.note(
@@ -334,7 +338,8 @@ def _searches(
 
 
 def _overrides(request: Request, point: Point) -> Point:
-    """All overrides of one run. Its size from ``--validators``, if any, is the first setting."""
+    """All settings to override in one run. If ``--validators`` is varied, the point's first setting
+    is the number of validators."""
     if not request.resizes:
         return (*request.overrides, *point)
     size, *others = point

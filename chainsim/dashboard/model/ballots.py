@@ -1,8 +1,8 @@
 """Records the voting on each recent block, for the dashboard's table of votes and its bars.
 
 A *ballot* is the voting on one block in one view. A *version* is the digest of a proposed batch;
-without a Byzantine validator, a ballot has only one. A *milestone* is a state that a validator
-reports, such as "prepared", and its *bar* shows how long it waited for each.
+a ballot has only one unless a validator is Byzantine. A *milestone* is a state that a validator
+reports, such as "prepared". A validator's *bar* is a chart of how long it waited for each one.
 
 The ``on_*`` handlers receive trace records on the simulation's hot path, so they only store.
 """
@@ -118,8 +118,8 @@ class Ballots:
             self._add(record.at_us, record, record.event, record.node)
 
     def on_sent(self, record: Sent) -> None:
-        """Adds a vote that left another node than its signer, and so has no ``Signed`` record.
-        Members of a coalition sign for each other; a forged vote is no vote of its sender."""
+        """Adds a vote that one Byzantine validator signed with a colluding validator's key. It has
+        no ``Signed`` record, so it is taken from the sent message, if its signature is valid."""
         vote = record.message
         if vote.sender == record.node or not isinstance(vote, Vote):
             return
@@ -139,7 +139,7 @@ class Ballots:
         block.executed[record.node] = record.batch_digest
         block.executed_us.setdefault(record.node, record.at_us)
         if ballot.steps and self._history.is_honest(record.node):
-            # A validator counts its own vote at once, but sends it only after an fsync.
+            # Add the certificate's votes. One may not be traced yet, as it waits for an fsync.
             last_votes = ballot.steps.setdefault(self.signed_steps[-1], {})
             signers = last_votes.setdefault(record.batch_digest, set())
             signers.update([vote.sender for vote in record.block.certificate.votes])
@@ -192,20 +192,21 @@ class Ballots:
         return views[max(joined, default=min(views))]
 
     def shown(self, height: Sequence, chosen: tuple[Sequence, View] | None = None) -> Ballot | None:
-        """The ``chosen`` ballot, unless a rewind has removed it. Otherwise that of the oldest block
-        that is not final, or else of the newest block."""
+        """The ballot to display: the user's ``chosen`` one, if it still exists after a rewind of
+        the run. Otherwise that of the next block after ``height``, or else of that block itself."""
         ballot = self.by_block.get(chosen[0], {}).get(chosen[1]) if chosen else None
         return ballot or self.of_block(height + 1) or self.of_block(height)
 
     def milestones(self, ballot: Ballot | None) -> list[str]:
-        """The milestones for which validators wait. Every protocol reveals its decisions."""
+        """The milestones that a ballot's bars show: those that the protocol reports, and
+        COMMITTED."""
         earlier = MILESTONES[:-1] if ballot is None or ballot.steps else ()
         return [*(name for name in earlier if name in self._revealed), COMMITTED]
 
     def bar(self, ballot: Ballot, node: NodeId, now_us: int | None) -> Bar:
         """Builds a validator's bar; ``now_us`` is None if the validator is down.
 
-        If it skipped milestones, as when it catches up, the wait counts for the first of those.
+        A validator that catches up skips milestones. Its whole wait then counts for the first one.
         """
         milestones, start_us = self.milestones(ballot), ballot.start_us
         # (time, index of the milestone), with -1 for "not yet". Executing counts as the last one.

@@ -6,15 +6,15 @@ three invariants must hold in every validator set that a run can reach:
 - at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound) or
   forget their votes in a restart, or diverge (compute a wrong state);
 - the validators that are neither Byzantine nor permanently unavailable form a quorum;
-- one of those validators may lead, which is in doubt only if ``consensus.leaders`` lists the
-  leaders.
+- at least one validator in that quorum may be leader (``consensus.leaders`` can restrict this).
 
 Drawn faults change the timing of a run, so the count is for the worst case. A fault names its
 targets by *selectors*, of which ``primary`` and ``random:N`` are resolved only during the run; they
 are assumed to select validators that no other fault hits. Any membership change may be delayed or
-refused. If the base alone fails this count, drawn faults must not add to it.
+refused.
 
-If the scenario alone may lose its quorum or all its leaders, only safety is judged.
+A base may exceed the budget by itself. Then drawn faults must not make it worse, and if it may lose
+its quorum or all its leaders, only safety is required.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Usage:
         self.causes: list[Fault] = []
         """The faults that make validators faulty."""
         for fault in scenario.faults:
-            # A foreseen fault is a clock error that ``clocks_apart`` has counted already.
+            # ``is_foreseen`` marks the clock errors that ``clocks_apart`` has counted above.
             if (fault.makes_hostile() and not is_foreseen(fault)) or isinstance(fault, Diverge):
                 hit = self._resolve(fault.selectors(), fault)
                 self.byzantine |= hit
@@ -100,8 +100,8 @@ class Usage:
 
     @property
     def keeps_leader(self) -> bool:
-        """Whether an honest, running validator may lead in every set that has a listed leader.
-        In the other sets all may lead, and so a quorum is enough."""
+        """Whether every reachable validator set keeps an honest, running validator that may lead.
+        A set without any of the listed leaders is no problem, because then all members may lead."""
         listed = self._voters.intersection(listed_leaders(self._scenario))
         unnamed = len(self.faulty & self.unresolved)
         if permanent := (listed & self._members) - self.leaving:
@@ -115,7 +115,8 @@ class Usage:
         return self.quorum_margin >= 0 and self.keeps_leader
 
     def revives(self, fault: Fault) -> bool:
-        """Whether a fault may restart an honest validator of a protocol without a disk."""
+        """Whether a fault may restart an honest validator whose protocol keeps nothing on disk. It
+        would forget its votes, which such a protocol need not survive."""
         if not fault.REBOOTS or declared(self._scenario).has_disk:
             return False
         if fault.exceeds_crash_model() or _is_permanent_outage(fault):
@@ -176,7 +177,7 @@ class Usage:
             sides = fault.sources(), fault.targets() or (EVERYBODY,)
             ends = (self._resolve(side, fault) for side in sides)
             fewer, more = sorted(ends, key=len)
-            # A client needs f + 1 replies, so the validators that it can't reach count too.
+            # If one side has only clients, count the other: a client needs f + 1 replies.
             return fewer if fewer or more == self._voters else more
         return set()
 
@@ -215,7 +216,8 @@ def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
 
 
 def explorable(base: Scenario) -> Scenario:
-    """Return the scenario, dropping its liveness expectation if some seeds may have to stall."""
+    """Return the scenario for a search. If its randomly targeted or event-triggered faults may
+    destroy the quorum under some seeds, it no longer expects the network to recover."""
     if not base.faults or base.expect.liveness != "recovers":
         return base
     usage = Usage(base)
@@ -232,27 +234,27 @@ class Budget:
 
     def __init__(self, base: Scenario) -> None:
         self._base = base
-        self._own = own = Usage(base)
-        self._needs_progress = own.keeps_progress or base.expect.liveness == "recovers"
-        self.spare = own.safety_margin
+        self._base_usage = usage = Usage(base)
+        self._needs_progress = usage.keeps_progress or base.expect.liveness == "recovers"
+        self.spare = usage.safety_margin
         """The number of validators that drawn faults may make Byzantine."""
         self.earliest_us = 0
         """Drawn faults must not start before this time."""
         if self._needs_progress:
-            self.spare = min(self.spare, own.quorum_margin)
-            if not own.keeps_progress:
+            self.spare = min(self.spare, usage.quorum_margin)
+            if not usage.keeps_progress:
                 self.earliest_us = self._decided_us()
         clients = client_targets(base) if base.faults else {}
         operators = [client_id(node.id, [node.id]) for node in ledger_nodes(base)]
-        self._loses_client = any(own.strands(fault, clients) for fault in base.faults)
+        self._loses_client = any(usage.strands(fault, clients) for fault in base.faults)
         self._excluded: set[str] = set()
         """Fault kinds that conflict with the base's own faults."""
         for fault in base.faults:
             # A request that is delayed until its client is lost would never become final.
-            if base.expect.liveness == "recovers" and fault.at and own.strands(fault, clients):
+            if base.expect.liveness == "recovers" and fault.at and usage.strands(fault, clients):
                 self.earliest_us = max(self.earliest_us, fault.at + 1)
             # Membership changes are requests too, and need a working client.
-            if own.strands(fault, (*clients, *operators)):
+            if usage.strands(fault, (*clients, *operators)):
                 # LASTING are the kinds of fault that change the validator set or a key.
                 self._excluded |= LASTING
             # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
@@ -261,11 +263,11 @@ class Budget:
 
     def _decided_us(self) -> int:
         """The time after which the base's own faults no longer change which nodes are faulty."""
-        own = self._own
+        usage = self._base_usage
         changes = [at_us for _, _, at_us in _membership_changes(self._base)]
-        if not changes and not own.faulty & own.unresolved:
+        if not changes and not usage.faulty & usage.unresolved:
             return 0
-        starts = [w.from_us for fault in own.causes for w in windows(fault, self._base.duration)]
+        starts = [w.from_us for fault in usage.causes for w in windows(fault, self._base.duration)]
         return max((*changes, *starts)) + 1
 
     def allows(self, scenario: Scenario) -> bool:
@@ -277,12 +279,11 @@ class Budget:
             return False
         if self._loses_client and scenario.workload != self._base.workload:
             return False  # the lost client might have to send the added traffic
-        own, total = self._own, Usage(scenario)
+        before, total = self._base_usage, Usage(scenario)
         if any(map(total.revives, drawn)):
             return False
-        # A base that is over the budget by itself is accepted, if the drawn faults make it no
-        # worse.
-        same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
-        safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)
-        live = total.keeps_progress or (same_set and total.faulty <= own.faulty)
+        # A base that is over the budget by itself is accepted if the drawn faults add nothing.
+        same_set = (before.joining, before.leaving) == (total.joining, total.leaving)
+        safe = total.safety_margin >= 0 or (same_set and total.byzantine <= before.byzantine)
+        live = total.keeps_progress or (same_set and total.faulty <= before.faulty)
         return safe and (live or not self._needs_progress) and not problems(scenario)

@@ -1,9 +1,10 @@
-"""The faults of machines in a random run of a protocol alone: restarts, slow disks, and link
-resets.
+"""Injects restarts, slow disks and connection resets into a random test run of a consensus
+protocol.
 
-The *kernel* runs the protocol's nodes, and ``Moves`` has the odds of the run's faults. A *phase* is
-all messages of one kind in one round. An *ordered* link behaves like a TCP connection. ``plan``
-calls a method with a process and one more argument after a delay.
+Such a run has no ledger or clients. The ``Kernel`` executes the protocol's nodes (*processes*) one
+event at a time, and ``Moves`` says which faults this run has, and how likely they are. An *ordered*
+link behaves like a TCP connection. The inherited ``plan(delay, method, process, argument)``
+schedules a call; a method that needs no argument takes ``_nothing``.
 """
 
 from __future__ import annotations
@@ -22,30 +23,33 @@ MAX_BOOTS: Final = 4
 
 
 class FaultyMachines(Network):
-    """A network whose nodes may crash. ``Adversary`` decides when, and what the links lose."""
+    """A network whose nodes may crash. The subclass ``Adversary`` calls the private methods here,
+    and decides which messages are lost."""
 
     def __init__(self, kernel: Kernel, moves: Moves, stream: Stream) -> None:
         super().__init__(kernel, stream)
         self._moves: Final = moves
         for process in kernel.processes.values():
-            # A twin, the second process of a Byzantine validator, has a name that differs from its
-            # id.
+            # A Byzantine validator has a second process, its *twin*, whose name is not its id.
             if moves.twins or process.name == process.id:
                 if moves.slow_disks:
                     kernel.slow_down(process)
                 self.join(process)
         self._processes: Final = [process for copies in self.copies.values() for process in copies]
         self._fatal_kinds: Final[dict[str, bool]] = {}
-        """Whether a restart may follow a message of each kind."""
-        self._restarted: Final[set[tuple[str, int, int, str]]] = set()
+        """Message kind -> whether its senders may crash in this run. It is drawn at first use."""
+        self._phases_seen: Final[set[tuple[str, int, int, str]]] = set()
+        """The (sender, index, round, kind) that have had their one chance of a restart."""
         self._resetting: Final[set[tuple[str, str]]] = set()
         """The ordered links that have lost a message, by sender and receiver."""
         self._syncing: Final[set[Process]] = set()
+        """The processes for which the end of a disk sync is scheduled."""
 
     # Ordered links
 
     def _break_link(self, sender: Process, receiver: Process) -> None:
-        """An ordered link loses a message only with all that follow, until it is reset."""
+        """Schedule the reset of an ordered link that has lost a message. As with TCP, all later
+        messages are lost too until then."""
         link = sender.id, receiver.id
         if link not in self._resetting and not (sender.is_byzantine or receiver.is_byzantine):
             self._resetting.add(link)
@@ -60,33 +64,34 @@ class FaultyMachines(Network):
     # Crashes and disks
 
     def _consider_restart(self, sender: Process, message: Message) -> None:
-        """Let a node restart after its first message in a phase, for a few kinds of message."""
+        """Perhaps restart a node right after its first message of some kind in a round."""
         if message.kind not in self._fatal_kinds:
             self._fatal_kinds[message.kind] = self.stream.chance(40 * PERCENT)
         phase = sender.name, message.index, message.round, message.kind
-        if self._fatal_kinds[message.kind] and phase not in self._restarted:
-            self._restarted.add(phase)
+        if self._fatal_kinds[message.kind] and phase not in self._phases_seen:
+            self._phases_seen.add(phase)
             if sender.boots < MAX_BOOTS and self.stream.chance(self._moves.restarting):
                 # A restart resets ordered links, so the message must arrive first.
                 after_us = self.timeout_us // 8 if self.kernel.is_ordered else 0
                 self.plan(after_us, self._restart, sender)
 
     def _crash_point(self, process: Process) -> int | None:
-        """Once in 128 steps, plan a restart, and return the number of actions after which the step
-        crashes. Otherwise None."""
+        """Decide whether a process crashes while it handles its next event, as it does once in 128
+        events. If so, schedule its restart and return how many actions it completes, else None."""
         if self._moves.restarting and process.boots < MAX_BOOTS and not self.stream.bits(7):
             self.plan(self.timeout_us // 8, self._restart, process)
             return 1 + self.stream.below(4)
         return None
 
     def _restart(self, process: Process, _nothing: None) -> None:
+        """Restart a process. If the run tears writes, a random number of unsynced ones survive."""
         pending = len(process.disk.pending) if self._moves.tears_writes else 0
         self.kernel.restart(process, self.stream.between(0, pending))
-        for peer in self._processes:  # peers hear of it over ordered links
+        for peer in self._processes:  # a peer may write to disk when its connection is reset
             self._after_step(peer)
 
     def _after_step(self, process: Process) -> None:
-        """Plan the end of a slow disk's sync."""
+        """If the process has begun to sync a slow disk, schedule the end of that sync."""
         if process.disk.syncs and process not in self._syncing:
             self._syncing.add(process)
             self.plan(2 * self.latency_us(), self._sync, process)

@@ -1,8 +1,9 @@
-"""Replays a failing run of the protocol alone up to a moment, and draws the rest at random again.
+"""Replays a failing run up to a chosen moment, and continues it with new random choices.
 
-``likelihood.py`` counts how many such continuations still fail. The run is a list of steps, such as
-deliveries and time-outs, which a ``Kernel`` executes. An ``Adversary`` chooses the new steps, and
-its *moves* are the kinds of disturbance that it uses.
+``likelihood.py`` counts how many such continuations still fail, which shows when the failure became
+inevitable. The run is one of the consensus protocol alone, without ledger or clients (a *full run*
+has those). It is a list of *steps*, such as deliveries and time-outs, which a ``Kernel`` executes.
+An ``Adversary`` chooses the new steps; its *moves* are the kinds of fault that it may use.
 """
 
 from __future__ import annotations
@@ -25,14 +26,14 @@ from scenarios.tables.schedule_spec import Deliver, Step
 
 
 class Beginning:
-    """The part of a failing run up to a moment."""
+    """The steps of a failing run up to the moment ``at_us``, from which continuations start."""
 
     def __init__(self, scenario: Scenario, at_us: int) -> None:
         self._original: Final = run_steps(scenario, is_told=True)
         self._scenario: Final = scenario
         self._at_us: Final = at_us
         kernel = self._original.kernel
-        # A step's own time is only its earliest: a timer or a message may make it later.
+        # Find when each step ended. It may have waited for a timer or a message after it started.
         ends_us = [started_us for _, started_us, *_ in kernel.taken]
         # A turn is a node's handling of one event. Its ``step`` is negative before the first step.
         for turn in turns_of(kernel):
@@ -41,19 +42,19 @@ class Beginning:
 
         self._steps: Final[list[Step]] = []
         self._under_way: Final[list[tuple[int, Deliver]]] = []
-        """The later deliveries of messages that were sent by the moment, with their times."""
-        if not at_us:  # as in a full run, everything is then drawn again
+        """(arrival time, delivery) of each message that was in flight at the moment."""
+        if not at_us:  # at time 0 nothing is kept
             return
-        for place, step in enumerate(steps_of(scenario_of(kernel))):
-            if ends_us[place] <= at_us:
+        for index, step in enumerate(steps_of(scenario_of(kernel))):
+            if ends_us[index] <= at_us:
                 self._steps.append(step)
             elif isinstance(step, Deliver):
-                _, _, _, message, _ = kernel.taken[place]
+                _, _, _, message, _ = kernel.taken[index]
                 if message.step < 0 or ends_us[message.step] <= at_us:
-                    self._under_way.append((ends_us[place], step))
+                    self._under_way.append((ends_us[index], step))
 
     def continued(self, number: int) -> Finished:
-        """The run in which a new adversary, the one with this ``number``, takes over."""
+        """Replay the beginning, and finish the run at random. Each ``number`` gives another run."""
         if self._at_us and self._at_us >= self._original.kernel.now_us:
             return self._original  # it has failed by then
         kernel = Kernel(self._scenario, self._original.kernel.byzantine)
@@ -69,7 +70,7 @@ class Beginning:
         return Finished(kernel)
 
     def _adversary(self, kernel: Kernel, stream: Stream) -> Adversary:
-        """The search's adversary with new moves, ready to continue the kernel's run."""
+        """Create an adversary with newly drawn moves, ready to continue the kernel's run."""
         model = model_of(self._scenario)
         allowed = allowed_moves(self._scenario, model, is_byzantine=bool(kernel.byzantine))
         moves = draw_moves(allowed, stream)
@@ -90,8 +91,8 @@ class Beginning:
         sent_before = len(kernel.sent)
         adversary = Adversary(kernel, moves, allowed, stream)
         adversary.max_events += kernel.events
-        # As in a full run, a message that has been sent keeps its fate: it is lost, or it arrives
-        # when it did. At the start, the messages of the first boots are drawn too.
+        # Messages that were already sent keep their original fate: they are lost, or arrive at the
+        # same time. Only at time 0 does the new adversary decide on them too.
         if self._at_us:
             adversary.forget_messages(keep=len(kernel.sent) - sent_before)
         for at_us, receiver, message in arrivals:

@@ -1,11 +1,14 @@
-"""The notable events of a run, from which the text of its summary is written.
+"""The data classes for a run's notable events, from which the text of its summary is written.
 
-``Highlights`` holds those that no other part of the summary has. An *order* is an authority's
-ruling, such as a freeze; value *escapes* it if a fault lets the value settle first. A *step* is a
-transaction that the scenario plans, and a *verb* is an action of several steps. The verb ``move``
-changes an investor's custodian, whereas the class ``Move`` is a node's switch to its standby site.
+``Highlights`` collects them. These words recur:
 
-Summaries of earlier releases must still load, so a field that they lack is ``UNSET``.
+- An *order* (or *ruling*) is an authority's instruction, such as a freeze. Value *escapes* an order
+  if a fault delays the order, and the value settles first.
+- A *step* is a transaction in the scenario's *plan*, and a *verb* is an action of several steps.
+- The verb ``move`` changes an investor's custodian. (The class ``Move`` is about nodes instead.)
+- Holdings are *stranded* if they are at an exchange whose licence is not in force.
+
+Old summaries must still load. "Unset up to release X" means that those releases lack the field.
 """
 
 from __future__ import annotations
@@ -49,14 +52,14 @@ class Tally(msgspec.Struct, frozen=True):
 
 
 class StepTally(Tally, frozen=True):
-    """The part of a ``Tally`` that one verb sent, or that one limit refused; each may be empty."""
+    """The part of a ``Tally`` for one verb and one refusing limit; either name may be empty."""
 
     verb: str
     limit: str
 
 
 class VerbBusiness(msgspec.Struct, frozen=True):
-    """Settlements that only verbs asked for: one sale or, without ``reference``, all of a kind."""
+    """Settlements that verbs requested: the sale ``reference`` or, without it, all of a kind."""
 
     kind: Kind
     series: str
@@ -81,7 +84,8 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
     size: int
     quorum: int
     not_caught_up: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The ``joined`` that could not vote by the end of their term or the run; unset if none."""
+    """The validators in ``joined`` that were still unable to vote when they left or the run
+    ended; unset if there is none."""
 
 
 class LicenceChange(msgspec.Struct, frozen=True):
@@ -150,7 +154,8 @@ class Divergence(msgspec.Struct, frozen=True, kw_only=True):
     replaced_us: int | None = None
     """When it lost or replaced the wrong state for good; None if it still holds that."""
     finals: int = 0
-    """The transactions that became final from ``at_us`` to the first of these times, or the end."""
+    """The transactions that became final between ``at_us`` and the earlier of the two times above,
+    or the end of the run."""
 
 
 class Unserved(msgspec.Struct, frozen=True, kw_only=True):
@@ -165,7 +170,11 @@ class Unserved(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
-    """The first of ``count`` steps that the plan held back for another party's delayed step."""
+    """A step that the simulator held back until another party's delayed step was executed.
+
+    The ``censored_`` fields describe that delayed step. ``count`` steps were held back in all, of
+    which this is the first. The class also describes a step that overtook an order (``blocked``).
+    """
 
     party: str
     type: str
@@ -174,15 +183,16 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     wait_us: int
     still_waits: bool
     source: str
-    """The script's step on which ``wait = false`` ends the wait."""
+    """The path of the delayed step in the scenario, where ``wait = false`` would end the wait."""
     count: int = 1
     """If the step got ahead of an order: the number of orders that were overtaken."""
     blocked: Literal["by-schema", "by-plan", "overtook", "moved"] | msgspec.UnsetType = (
         msgspec.UNSET
     )
-    """Set if the awaited step is an order, censored or not, that then blocked this one. It says
-    whether a schema before 5 imposed the wait. A step that ``overtook`` the order did not wait,
-    and settled ``wait_us`` after the order was due; so did one that ``moved`` holdings away."""
+    """Set if the delayed step is an order. ``by-schema``: this step had to wait because the file's
+    schema is older than 5, and the order then blocked it. ``by-plan``: the same, but the plan
+    imposed the wait. ``overtook``: this step did not wait, and settled ``wait_us`` after the order
+    was due. ``moved``: the same for a change of custodian."""
     is_expected: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the scenario expects the refusal of all these steps."""
 
@@ -204,13 +214,13 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
     receipts: tuple[Tally, ...] = ()
-    """The results, by first occurrence, except attackers' and a verb's further refusals."""
+    """Receipts counted by type and code, except an attacker's and follow-up refusals in a verb."""
     licences: dict[str, tuple[str, ...]] = {}
     """For each state of a licence, the firms that were put into it."""
     frozen: tuple[AssetTotal, ...] = ()
     """The totals of the freezes that state an amount."""
     abandoned: dict[str, int] = {}
-    """The number of trades that were cancelled after a refusal, by the code of their first."""
+    """The number of trades that were cancelled after a refusal, by their first refusal's code."""
     moved: dict[Kind, int] = {}
     """The number of coupons and of redemptions whose date a new holiday changed."""
     nettings: int = 0
@@ -235,7 +245,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     order_fates: tuple[OrderFate, ...] | msgspec.UnsetType = msgspec.UNSET
     """One for each of ``Settlements.escapes``; unset without any, and up to release 0.11.0."""
     oldest_open: OpenRequest | msgspec.UnsetType = msgspec.UNSET
-    """Set only after a user's attack, which doesn't declare what it censors."""
+    """The oldest request without a result. Set only if a user-written attack may have censored
+    it."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET
     """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""
     membership_votes: tuple[MembershipVote, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -249,7 +260,7 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     release 0.12.0."""
     verb_business: tuple[VerbBusiness, ...] | msgspec.UnsetType = msgspec.UNSET
     early_refusals: tuple[tuple[str, str], ...] | msgspec.UnsetType = msgspec.UNSET
-    """Each asset and code with which settlements failed only before the first fault."""
+    """The (asset, code) pairs whose failed settlements all came before the first fault."""
     failed_issues: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The sales whose ``issue`` step has not succeeded. Unset if empty, and up to 0.13.0."""
     custody: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
@@ -263,8 +274,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     acts: tuple[Act, ...] | msgspec.UnsetType = msgspec.UNSET
     """The rulings, refusals and moves. Unset up to release 0.14.0."""
     stranded_by_faults: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
-    """The holdings that are stranded only with the faults, at firms where these lowered no other
-    holding. Unset without any, without a run to compare with, and up to release 0.15.0."""
+    """The holdings that are stranded in this run, but not in the same run without faults. Firms at
+    which the faults also lowered a holding are left out. Unset if empty, and up to 0.15.0."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """The limits on holders that are exceeded at the end; unset if there is none."""
     leader_kept: int | msgspec.UnsetType = msgspec.UNSET
@@ -274,12 +285,12 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The periods in which a vault's stock didn't cover its tokens, the lowest share first. Unset
     if there is none, and up to release 0.17.0."""
     unplanned: tuple[UnplannedPayment, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The payments that fell due after the plan's end in a lengthened run, the earliest first.
+    """The payments that fell due only because the run was lengthened, the earliest first.
     Unset if there is none, and up to release 0.17.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:
-        """``acts`` or, for an older run, what its totals tell of them, without times or senders."""
+        """``acts``. For an old summary without it, they are rebuilt from totals, without times."""
         if self.acts is not msgspec.UNSET:
             return self.acts
         acts = []
@@ -287,7 +298,7 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
             act = Act(kind="ruling", type=tally.type, code=tally.code, count=tally.count)
             if is_refusal(tally.code):
                 acts.append(replace(act, kind="refusal"))
-            # The totals don't tell a seizure from a move by order.
+            # A forced transfer may be a seizure or a change of custodian; the totals don't say.
             elif tally.code == OK and tally.type in RULINGS and tally.type != "FORCED_TRANSFER":
                 acts.append(replace(act, amounts=self.frozen if tally.type == "FREEZE" else ()))
         for firm in self.taken_over or ():

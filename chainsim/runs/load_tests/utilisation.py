@@ -1,7 +1,9 @@
 """Measures how busy each CPU and link is during a period of a run, and with which work.
 
-It subscribes to the trace and adds up busy time. The search for a bottleneck reads the result as
-one ``Use`` for each resource. Shares are in parts per million (ppm).
+A load test uses this to name the bottleneck. ``Utilisation`` subscribes to the simulation's trace,
+adds up busy time, and returns one ``Use`` for each of these resources: a node's CPU; its network
+card when sending (*link*) and receiving (*downlink*); a link to one peer that a fault has slowed;
+and a TCP window. Shares are in parts per million (ppm).
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from consensus.types import Digest, NodeId
 from scenarios.support.rng import PPM
 
 BIT_NS: Final = 1_000_000_000
-"""The time to send one bit at one bit per second."""
+"""Nanoseconds per second: n bits take ``n * BIT_NS // bandwidth`` nanoseconds to send."""
 
 
 def is_withdrawn(record: MessageMoved) -> bool:
@@ -43,13 +45,14 @@ class Utilisation:
         self.block_limits: Final[Counter[str]] = Counter()
         """The full blocks, counted by the parameter that limited them."""
         self.paced_blocks = 0
-        """Proposals that left requests waiting although they were not full."""
+        """The number of proposals that left requests waiting although they had room."""
         self.proposers: Final[set[NodeId]] = set()
         self._cpu_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
         self._link_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
-        """The busy time of each link in nanoseconds, keyed by sender and ``Use.peer``."""
+        """(sender, peer) -> busy time by message type. The peer is empty for the network card."""
         self._downlink_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
         self._window_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
+        """(sender, peer) -> the time that data waited for the TCP window, by message type."""
         self._free_ns: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
         """The end of the last transmission on each link whose bandwidth a fault limits."""
         self._waiting: Final[dict[NodeId, dict[Digest, int]]] = defaultdict(dict)
@@ -79,7 +82,8 @@ class Utilisation:
         cards = {node: work_ns for (node, peer), work_ns in self._link_ns.items() if not peer}
         proposing_ns = sum(work_ns[proposal] for work_ns in cards.values())
         for (node, peer), work_ns in self._link_ns.items():
-            # With one block at a time, the others wait while the proposer sends it.
+            # If leaders rotate and only one block is in progress at a time, nobody else can propose
+            # while one sends its block. So each is charged the time of all leaders' proposals.
             in_turn = protocol.rounds and not peer and node in self.proposers
             total_ns = Counter({**work_ns, proposal: proposing_ns}) if in_turn else work_ns
             use = self._use(node, "link", total_ns)
@@ -111,6 +115,7 @@ class Utilisation:
         )
 
     def _on_worked(self, record: Worked) -> None:
+        """Splits a node's CPU time among signing, verifying and executing."""
         # Executing a large block may take seconds, so only the part within the period counts.
         end_us = min(self.until_us, record.at_us + record.busy_us)
         busy_us = end_us - max(self.since_us, record.at_us)
@@ -137,6 +142,7 @@ class Utilisation:
                 self.block_limits[limit] += 1
 
     def _on_moved(self, record: MessageMoved) -> None:
+        """Accounts for a message that was delivered, sent, or withdrawn after being sent."""
         message = record.message
         if record.what == "delivered":
             self._on_received(record)
@@ -163,16 +169,16 @@ class Utilisation:
         """Adds a message's send time to its links' usage; a ``sign`` of -1 subtracts it."""
         hosts = self.simulation.world.network.hosts
         rules = hosts[record.node].rules.get(hosts[record.peer].instance, ())
-        narrowest = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
+        limit_bps = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
         start_ns = max(1000 * record.at_us, hosts[record.node].card_free_ns)
-        card = hosts[record.node].machine.network.bandwidth
-        end_ns = self._transmit(record, "", start_ns, card, sign)
-        if narrowest:
+        card_bps = hosts[record.node].machine.network.bandwidth
+        end_ns = self._transmit(record, "", start_ns, card_bps, sign)
+        if limit_bps:  # a fault slows this link: the message queues again after the network card
             link = record.node, record.peer
             if sign < 0:
-                self._free_ns[link] -= 8 * self._wire_bytes(record.size) * BIT_NS // narrowest
+                self._free_ns[link] -= 8 * self._wire_bytes(record.size) * BIT_NS // limit_bps
             start_ns = max(end_ns, self._free_ns[link])
-            end_ns = self._transmit(record, record.peer, start_ns, narrowest, sign)
+            end_ns = self._transmit(record, record.peer, start_ns, limit_bps, sign)
             if sign > 0:
                 self._free_ns[link] = end_ns
 
@@ -197,6 +203,7 @@ class Utilisation:
             del waiting[oldest]
         if is_measured:
             self.proposers.add(node)
+            # Did the oldest request that is still waiting arrive before the batch was made?
             arrived_us = next(iter(waiting.values()), batch.time_us)
             if arrived_us < batch.time_us and not self.simulation.context.block_limit(batch):
                 self.paced_blocks += 1

@@ -48,7 +48,7 @@ class Ingress:
 
     @property
     def owns(self) -> bool:
-        """Whether a local event or a prioritised client message precedes consensus messages."""
+        """Whether a local event, or a client message with a granted turn, is next in line."""
         return bool(self._turns[OWN] or self._granted)
 
     def grant_turns(self) -> None:

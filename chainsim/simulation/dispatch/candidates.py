@@ -1,10 +1,13 @@
-"""Watches a future validator catch up, which is the first stage of a scenario's ``admit`` action.
+"""Makes a scenario's ``admit`` action wait until the new validator has caught up with the chain.
 
-A new seat in the validator set raises the quorum at once, so it is voted only for a node that can
-use it. Until then the node is a *candidate* (in etcd, a learner): it has *access* to the blocks,
-but no vote. A candidate is *current* when it has a block that was made after it got access, and
-lacks none that is older than the time in which the network answers a request. That shows that it is
-up, connected, and keeps up.
+Adding a validator raises the quorum at once, so a node that is down or far behind could stall the
+network. The node therefore first becomes a *candidate* (in etcd, a learner): it gets *access* to
+the blocks, but no vote. The transaction that adds it (the *vote*) is sent only once it is
+*current*. For that, it must have received a block that was made after it got access, and be at most
+a normal response time (``answer_us``) behind the chain.
+
+A ``VerbRun`` is one action in progress, and each of its transactions is a ``DispatchStep``. After
+``patience_us`` a candidate counts as late, and after ``CATCH_UP_US`` its time is up.
 """
 
 from __future__ import annotations
@@ -23,14 +26,15 @@ from scenarios.verbs.spec import CATCH_UP_US
 
 
 class Candidacy:
-    """The wait of one ``admit`` for its node."""
+    """The progress of one candidate's catching up."""
 
     def __init__(self, vote: DispatchStep, node: NodeId) -> None:
         self.wait: Final = DispatchStep(vote.client, vote.plan, vote.index)
         """A placeholder step that other steps can wait for; it is never sent."""
-        self.wait.absent = node  # Marked as deferred, so that the market goes on meanwhile.
+        self.wait.absent = node  # Unrelated business doesn't wait for a step with an absent node.
         self.since_us: int | None = None
-        """When the first new block was made. An outage before that costs the node no time."""
+        """When the first block after access was made. Time limits count from then, so that an
+        outage of the network is not held against the node."""
         self.missing: Final[deque[tuple[Sequence, int]]] = deque()
         """The height and the time of each new block that the node lacks."""
         self.is_current = False
@@ -40,7 +44,7 @@ class Candidacy:
 
 
 class Candidates:
-    """The admissions whose node has access to the chain. Effects are appended to ``effects``."""
+    """Tracks all current candidates. It appends trace records and timers to ``effects``."""
 
     def __init__(
         self, permissions: Permissions, settings: WorldSettings, effects: list[Effect]
@@ -50,11 +54,11 @@ class Candidates:
         self._effects: Final = effects
         self._candidacies: Final[dict[VerbRun, Candidacy]] = {}
         self.unseated: Final[set[NodeId]] = set()
-        """The nodes that got no seat, and have been neither expelled nor proposed again since."""
+        """The nodes whose admission failed, until they are expelled or proposed again."""
 
     def update(self, now_us: int, run: VerbRun) -> None:
-        """Set ``run.candidacy`` for an ``admit`` whose vote is next. The first call gives the node
-        access."""
+        """Set ``run.candidacy`` to the step that the vote must wait for, or to None if it may be
+        sent. The first call for an ``admit`` gives its node access."""
         node, vote = run.verb.spec.subject, run.steps[-1]
         if run.verb.spec.at_once or not self._permissions.needs_candidacy(node, vote.plan.party):
             run.candidacy = None
@@ -64,7 +68,8 @@ class Candidates:
             if not self._has_access(node):
                 self._effects.append(AccessChanged(now_us, node, granted=True))
             self._candidacies[run] = Candidacy(vote, node)
-            self._effects.append(Alarm(now_us, "probe", vote))  # An idle chain makes no block.
+            # An idle chain makes no blocks, so ask for an empty transaction (a probe) to cause one.
+            self._effects.append(Alarm(now_us, "probe", vote))
         candidacy = self._candidacies[run]
         run.is_candidate_late = candidacy.has_lasted(now_us, self._settings.patience_us)
         run.candidacy = None if candidacy.is_current else candidacy.wait
@@ -81,7 +86,8 @@ class Candidates:
         return [run for run in self._candidacies if run.candidacy and run.verb.spec.admit == node]
 
     def not_late(self, now_us: int) -> dict[NodeId, DispatchStep]:
-        """Node -> the vote in the plan's order that waits for it, unless it has waited too long."""
+        """Map each candidate that is still catching up, and is not late yet, to its vote. Only
+        votes that have a ``place`` in the order of the scenario's transactions are included."""
         votes = {}
         for run, candidacy in self._candidacies.items():
             is_late = candidacy.has_lasted(now_us, self._settings.patience_us)
@@ -99,6 +105,7 @@ class Candidates:
         return any(run.verb.spec.admit == node for run in self._candidacies)
 
     def on_block(self, now_us: int, height: Sequence) -> None:
+        """Note a new block, which the candidates lack so far. The first starts their timers."""
         for candidacy in self._candidacies.values():
             if candidacy.is_current:
                 continue

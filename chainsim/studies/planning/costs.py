@@ -1,12 +1,12 @@
 """Measures a network's operating costs for ``chainsim costs``: traffic, disk, signatures and CPU.
 
-Costs are measured in a run and extrapolated to the market hours of the projected years (the
-*horizon*). A second, *idle* run without load stands for all other hours. Both use Ed25519, because
-the simulator's fast signatures are shorter. If the first run includes closed hours, their idle cost
-is deducted. If it stops before the end of its window, the period that its figures cover
-(``results.window``), the idle cost of the rest is added.
+Two short simulations are extrapolated to several years (the *horizon*). A run with the scenario's
+load stands for the hours in which the market is open, and an *idle* run without load for all other
+hours. Both use real Ed25519 signatures, because the simulator's substitute is shorter.
 
-A load test (``--rate``) is measured from the start of its load until that load has drained.
+The loaded run may not cover exactly the market time that it stands for. If it includes closed
+hours, their idle cost is deducted; if it ends early, the idle cost of the rest is added. A load
+test (``--rate``) counts from the start of its load until its last request is final.
 """
 
 from __future__ import annotations
@@ -48,12 +48,11 @@ from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 __all__ = ["YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
 
 MAX_DOUBLINGS: Final = 2
-"""The most doublings of a sample of trades, to tell a slow warm-up from an overload."""
+"""How often a measurement of trades is doubled in length, to tell slow warm-up from overload."""
 IDLE_INTERVALS: Final = 20
 IDLE_MESSAGES: Final = 50
-"""An idle network is measured for ``IDLE_INTERVALS`` of its longest timer, and until its links
-carried ``IDLE_MESSAGES`` each on average. Status messages get rarer while nothing happens, so that
-can take long."""
+"""An idle run lasts ``IDLE_INTERVALS`` times its longest timer. It is lengthened until each link
+has carried ``IDLE_MESSAGES`` on average, since idle validators send ever fewer status messages."""
 
 
 def measure(
@@ -85,7 +84,7 @@ def measure_trades(
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network's resource use without workload and faults, excluding start-up."""
-    # No idle time enters the costs if the market never closes and the whole run is priced.
+    # Idle costs are not needed if the market never closes, and no part of the run is deducted.
     has_days = scenario.calendar.hours or has_real_days(scenario)
     if not (horizon.whole.idle_us or has_days or scenario.load_test):
         return Idle()
@@ -112,13 +111,13 @@ class _Sample:
         self._load: Final = load
         self._since_us: Final = since_us
         self.meter: Final = Meter(scenario, since_us)
-        priced = replace(
+        adjusted = replace(
             scenario,
             consensus=replace(scenario.consensus, signatures="ed25519"),
             disk=replace(scenario.disk, rewrite_after=NEVER_COMPACT),
         )
         self.simulation: Final = build(
-            priced, self.meter.recorder, baseline=for_expectations(priced)
+            adjusted, self.meter.recorder, baseline=for_expectations(adjusted)
         )
         period = (0, scenario.duration) if load is None else load.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
@@ -129,6 +128,7 @@ class _Sample:
         """The largest size that a validator's log of votes reached."""
         self.meter.recorder.subscribe(Executed, self._on_executed)
         self._before = _state(self.simulation.nodes.validator(scenario.validators[0].id))[0]
+        """The size of the ledger's state when the measurement begins."""
         if since_us:
             self.simulation.world.run(since_us - 1)
             self._before = self._largest_state()[0]
@@ -146,10 +146,10 @@ class _Sample:
 
     def idle(self, length_us: int) -> Idle:
         """Reads the results of a run without load, and discards the simulation."""
-        stored, lines = sum(map(stored_size, self._blocks.values())), self._lines()
+        stored, links = sum(map(stored_size, self._blocks.values())), self._lines()
         self.simulation.discard()
         return Idle(
-            virtual_time_us=length_us, lines=lines, work=self.meter.work, archive_bytes=stored
+            virtual_time_us=length_us, lines=links, work=self.meter.work, archive_bytes=stored
         )
 
     def costs(self, requests: Requests, horizon: Horizon, idle: Idle) -> Costs:
@@ -177,12 +177,12 @@ class _Sample:
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
         self.simulation.discard()
-        # Find the time that the costs should stand for (``window_us``; 0 for the run as it is), and
-        # deduct the idle cost of the rest of the run.
+        # ``window_us`` is the market time that this run stands for; 0 means its whole length. The
+        # difference from its actual length is corrected at the idle cost.
         stored, service = sum(map(stored_size, blocks)), requests.service
         has_days = service.hours or has_real_days(self._scenario)
         if self._scenario.load_test and self._load and not since_us:
-            # A load test is priced at its rate, without the idle time before and after its load.
+            # Leave out the idle time before and after a load test's load.
             load = self._load
             load_orders = (order for order in orders if order.workload in load.workloads)
             drained_us = max([load.stop_us, *(order.final_us or 0 for order in load_orders)])
@@ -200,7 +200,8 @@ class _Sample:
         return projected(costs, now, growth, stored, partial(peak, *files))
 
     def _is_sustained(self, requests: Requests) -> bool:
-        """Whether the network kept up: no growing backlog, nor open requests after a whole run."""
+        """Whether the network kept up. Its backlog must not grow and, if the run was measured from
+        start to end, no request may be left open."""
         if self._load is not None and self._load.backlog(requests).growing:
             return False
         return bool(self._since_us) or not requests.open
@@ -210,15 +211,16 @@ class _Sample:
         cities = {
             name: host.home_city for name, host in self.simulation.world.network.hosts.items()
         }
-        lines: Counter[str] = Counter()
+        links: Counter[str] = Counter()
         for (sender, receiver), size in self.meter.bytes.items():
-            lines[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size
-        return dict(sorted(lines.items(), key=lambda link: (-link[1], link[0])))
+            links[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size
+        return dict(sorted(links.items(), key=lambda link: (-link[1], link[0])))
 
     def _largest_state(self) -> tuple[State, State]:
         """The sizes of ledger state and reply table at the validator where they are largest."""
         states = (_state(host.node) for host in self.simulation.world.validators)
         largest = max(states, key=lambda state: state[0].size + state[1].size)
+        # If every validator is down, fall back on the size at the start.
         return largest if largest[0].size else (self._before, largest[1])
 
     def _block_file(self) -> list[object]:

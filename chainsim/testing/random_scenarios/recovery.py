@@ -1,9 +1,11 @@
-"""Adds to a generated scenario a distant validator, or one that must catch up under steady load.
+"""Makes a randomly generated test scenario harder, in two ways.
 
-Neither changes whether the run must be safe and live. Every machine can carry the load, and timers
-are lengthened if they would be too short for the latency, or for sending one piece of a state
-transfer. ``conduct`` tells how the scenario's protocol behaves, and ``Usage`` how much of its fault
-tolerance is used up. Probabilities are in parts per million, and ``spread`` draws log-uniformly.
+One validator may get slow links. And one may miss so many blocks that it must fetch the state from
+its peers, while a steady load goes on. Time-outs and the load are fitted to the machines, so a
+correct protocol must still be safe and live.
+
+``conduct(scenario)`` describes the scenario's protocol, and ``Usage`` counts the validators that
+are faulty already. Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
 
 from __future__ import annotations
@@ -27,14 +29,14 @@ from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 MAX_MESSAGES: Final = 20_000
-"""Approximate budget of messages for the blocks of a steady load."""
+"""The approximate number of messages that the load may cause, which keeps the test fast."""
 LOAD_INTERVALS: Final = 20
 """How many status intervals the load continues after the validator returns. This is longer than the
 liveness check allows for catching up."""
 
 
 def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
-    """Randomly add a distant validator and a recovery under load, unless time-outs are capped."""
+    """Randomly add either or both difficulties. A protocol with a maximum time-out gets neither."""
     if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
         return scenario
     faulty = Usage(scenario).faulty
@@ -64,6 +66,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     """Add many accounts and, after all other events, a steady load during which ``node`` is down or
     isolated for so many blocks that it needs a state transfer."""
     n, consensus = len(scenario.validators), scenario.consensus
+    # A block costs about three all-to-all rounds, and n times that if nodes relay each message.
     copies = n if conduct(scenario).relays else 1
     blocks = MAX_MESSAGES // (3 * n * n * copies)
     # Leave the load out if it would be too short, or if the quorum can't spare a validator.
@@ -72,8 +75,8 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     per_block = min(consensus.block_max_txs, spread(stream, 1, 4))
     block_us, piece_us = _costs_us(scenario, per_block, copies)
     status_us = max(consensus.status_interval, 4 * piece_us)
-    # Choose a block interval that the slowest machine keeps up with, and that stretches the
-    # affordable blocks over the whole load.
+    # The block interval must be long enough for the slowest machine, and long enough for the
+    # ``blocks`` that the budget allows to last for the whole load.
     period_us = max(
         consensus.block_interval, 8 * block_us, status_us * 2 * LOAD_INTERVALS // blocks
     )

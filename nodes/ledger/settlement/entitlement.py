@@ -2,21 +2,19 @@
 
 A coupon belongs to the holders at the close of its record date (see ``schedule``). The issuer's own
 holdings earn nothing. A delivery that was due by the record date but settles later creates a
-*market claim*: the buyer receives the coupon as if the delivery had been on time. From version 3 of
-the ledger's rules, a deal with a settlement date stores which coupon is the buyer's first, so a
-holiday that is added later changes neither its price nor its coupons.
+*market claim*: the buyer receives the coupon as if the delivery had been on time. Each kind of
+delivery works as follows:
 
 - A trade is due on acceptance or on its stated settlement date. Its claim is fixed at the close of
   the record date (``close_day``) and passes to the buyer on settlement (``pass_on``). If the trade
-  never settles, the seller keeps the coupon. A trade that was due by the record date but funded
-  later, perhaps because the seller itself awaited a late delivery, gets its claim on settlement
-  (from rules version 2).
+  never settles, the seller keeps the coupon. If it is due but not yet funded at the record date,
+  its claim is created only on settlement.
 - Newly issued securities are due on their auction's settlement date, up to which the buyer pays
   accrued interest. The issuer owes the buyer the coupons recorded since (``owe_since``).
 - A forced transfer moves recorded coupons only if the order says so (``move_coupons``).
 
-Until either side is paid, a claim adjusts their entitlements; afterwards it moves cash between
-them. Securities frozen at the record date earn cash that is frozen under the orders of that date.
+If neither side has been paid the coupon yet, a claim adjusts their entitlements; otherwise it moves
+cash between them. The coupon on securities that were frozen at the record date is frozen too.
 
 Holdings are not copied at the record date. Each is saved when it first changes afterwards
 (``TxContext.post``); for all others the current balance is the record-date balance.
@@ -97,6 +95,7 @@ class Income:
 
     def carried_by(self, account: str, quantity: int) -> int:
         """The coupon amount that passes to the buyer when ``account`` delivers ``quantity``."""
+        # A seller may deliver more than it held at the record date, if it received the rest late.
         received = max(0, quantity - self._held(account))
         amount = self.earned_on(account, quantity) + self.earned_by(received)
         left = self.transferable(account)
@@ -185,8 +184,8 @@ def is_issuers(ctx: TxContext, series: Series, account: str) -> bool:
 
 
 def income_account(ctx: TxContext, id_: str) -> str:
-    """The account that receives the free income of the account ``id_``: its cash account, unless
-    an order freezes the whole account, which its income must not escape."""
+    """The account that receives the coupons of the account ``id_``. That is its cash account, but
+    a frozen account keeps its coupons, so that they are frozen too."""
     cash = ctx.existing((kinds.ACCOUNT, id_)).cash_account
     return cash if cash and ctx.get((kinds.FROZEN, "account", id_)) is None else id_
 
@@ -197,13 +196,13 @@ def _owner(ctx: TxContext, id_: str) -> str:
 
 
 def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> bool:
-    """Whether a delivery that is due on ``due`` includes the coupon.
-
-    A deal without ``first_coupon`` follows the calendar in force. If the record date became a
-    holiday and moved back, a deal due on that holiday keeps the coupon.
-    """
+    """Whether the buyer gets ``coupon`` with a delivery that is due on ``due``."""
+    # From version 3 of the ledger's rules, a deal stores the buyer's first coupon, so that a
+    # holiday that is declared later can't change it.
     if deal.first_coupon:
         return coupon.number >= deal.first_coupon
+    # Otherwise use today's calendar. If a new holiday moved the record date back, move a deal that
+    # is due on that holiday back too, so that it keeps the coupon.
     is_added = due in ctx.closed.holidays and due not in ctx.genesis.closed.holidays
     if due < coupon.unadjusted and is_added:
         due = previous_business_day(due, ctx.closed)
@@ -235,6 +234,7 @@ def _traded(ctx: TxContext) -> Iterator[str]:
 def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> None:
     """Give the buyer in each due but unsettled trade a claim to the coupon on what it bought."""
     income = Income(ctx, series, coupon.number)
+    # Seller's account -> the holding that remains after the trades seen so far.
     unsold: dict[str, int] = {}
     for id_ in list(ctx.group("live", series.id)):
         instruction = ctx.existing((kinds.DVP, id_))
@@ -271,6 +271,7 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
         return
     for claim in pending:
         _transfer(ctx, instruction, Income(ctx, series, claim.number), claim, claim.amount)
+    # A trade that was funded only after a record date has no stored claim for it, so create one.
     seller, quantity = instruction.delivery.source, instruction.delivery.amount
     for number in _recorded_since(ctx, series, instruction, due) if due else ():
         if all(claim.number != number for claim in pending):
@@ -283,7 +284,8 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
 
 
 def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
-    """Yield the numbers of the coupons that a late delivery includes after their record date."""
+    """Yield the numbers of the coupons that belong to the buyer of a late delivery, and whose
+    record dates have passed."""
     upcoming = ctx.get((kinds.UPCOMING, series.id))
     for coupon in schedule(series, ctx.closed):
         if coupon.record_date < ctx.today() and is_cum_coupon(ctx, deal, due, coupon):
@@ -295,7 +297,8 @@ def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> It
 def _transfer(
     ctx: TxContext, instruction: Instruction, income: Income, claim: MarketClaim, cover: int
 ) -> None:
-    """Give a buyer the coupon it is owed: up to ``cover`` as entitlement, the rest in cash."""
+    """Give a buyer the coupon it is owed. Up to the amount ``cover`` is moved from the seller's
+    unpaid entitlement, and the seller pays the rest in cash."""
     seller, buyer = instruction.delivery.source, instruction.delivery.target
     moved = 0 if income.is_paid(seller) or income.is_paid(buyer) else min(claim.amount, cover)
     if moved:
@@ -338,7 +341,8 @@ def owe_since(
 def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target: str) -> None:
     """Move the recorded, unpaid coupons on ``quantity`` along with a forced transfer.
 
-    Refuses with E_STATE if a paged payment has already paid the target but not the source.
+    A coupon is paid to its holders in several transactions. If the target has been paid already
+    but the source has not, this refuses with E_STATE.
     """
     series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
     if series is None or upcoming is None or day is None:
@@ -348,7 +352,7 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
         income = Income(ctx, series, coupon.number)
         if ctx.rules.seizures_move_claims:
             amount = min(income.transferable(source), income.carried_by(source, quantity))
-        else:  # coupons that the source received with claims stay behind
+        else:  # under older rules, coupons that the source got through market claims stay behind
             left = income.owed(source) - income.promised(source)
             amount = min(left, income.earned_on(source, quantity))
         if income.is_paid(source) or amount <= 0:

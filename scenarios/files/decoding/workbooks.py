@@ -1,8 +1,10 @@
 """Loads the sheets of a workbook: xls with xlrd, and the zipped formats with python-calamine.
 
-Unless ``sheet`` names it, a hidden sheet is read only if no visible one can be, and with a warning.
+Those libraries return only values. Sizes, formats, errors and merged cells are collected separately
+as ``Marks``; for zipped formats, a ``Scanner`` reads them first, and refuses oversized files.
 
-Special cells are read as follows:
+A hidden sheet is read only if the option ``sheet`` names it or, with a warning, if no visible sheet
+can be read. Special cells are read as follows:
 
 - An error such as ``#N/A``, or a formula that was never calculated: refused with its place, if its
   column is read.

@@ -1,7 +1,9 @@
 """Describes the columns that a log of payments and trades may have, and finds them in a file.
 
-``COLUMNS`` lists the headers by which each field is recognised; the manual is generated from its
-descriptions. ``log.py`` calls ``read_table``, and converts the records.
+A log is a user's spreadsheet or CSV file, which a scenario replays. Such files label their columns
+in many ways, so each ``Column`` in ``COLUMNS`` has a key and the headers that are recognised as it.
+The manual is generated from the descriptions. ``log.py`` calls ``read_table`` with the file's
+options (``Reading``), and converts the records.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from scenarios.files.quantities.weights import names_unit, weight_words
 from scenarios.files.records import Table
 
 SIZE: Final = 20
-"""A log may have this many times the rows and cells of other files."""
+"""The factor by which a log may exceed the size limits of other data files."""
 
 
 def _named(*stems: str) -> tuple[str, ...]:
@@ -39,7 +41,7 @@ OWN: Final = _named("party", "participant", "member")
 """Headers of a party column that doesn't show whether the party pays or receives."""
 _SELLERS: Final = _named("seller", "selling", "deliverer", "delivering")
 DELIVERS: Final = frozenset((*_NEUTRAL, *OWN, *_SELLERS))
-"""Headers of a ``from`` column that is the seller in a trade."""
+"""If the ``from`` column has one of these headers, it names the seller in a trade."""
 SIDES: Final = {
     "from": (*_NEUTRAL, *_named("payer", "debtor", "debit", "originator")),
     "to": _named("to", "target", "destination", "receiver", "receiving", "recipient", "payee",
@@ -134,7 +136,7 @@ COLUMNS: Final = (
 
 
 def _with_weights(column: Column, options: Reading) -> Column:
-    """A column as it is recognised in a market that has metal."""
+    """Extend a column to recognise units of weight, for a market that trades metal."""
     if column.key == "quantity":
         return replace(column, units=MONEY | weight_words(options))
     if column.key == "price":
@@ -145,23 +147,23 @@ def _with_weights(column: Column, options: Reading) -> Column:
 
 
 def _take_numbered_reference(header: Header, options: Reading) -> None:
-    """Read a column such as "Ref No." as the reference, unless an option leaves it out.
-
-    Earlier releases asked about such a column, and their answers stay valid. Under schema 1, the
-    column stays unread with a warning.
-    """
+    """Read a column such as "Ref No." as the reference, unless the file's options ignore it or
+    filter by it. Old scenarios (``schema = 1``, not ``is_strict``) leave such a column unread."""
     if options.ignores_rest or not options.is_strict:
         return
     for number, cell in enumerate(header.title):
-        is_answered = options.ignores(str(cell)) or any(same(cell, name) for name in options.where)
-        if _REFERENCE.fullmatch(words(cell)) and number not in header.places and not is_answered:
+        has_option = options.ignores(str(cell)) or any(same(cell, name) for name in options.where)
+        if _REFERENCE.fullmatch(words(cell)) and number not in header.places and not has_option:
             header.places[number] = "reference", ""
             return
 
 
 def read_table(sheets: list[Sheet], options: Reading) -> Table:
-    """Read the log's table. The buyer and seller columns also serve as ``from`` and ``to`` if the
-    option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
+    """Find a log's columns and read its records.
+
+    One column can have two meanings: "Debtor" may be both the buyer of a trade and the ``from`` of
+    a payment. Such a column is read once, as the buyer or seller, and then copied.
+    """
     mapped = options.columns
     pairs = [(side, trader) for side in SIDES for trader in ("buyer", "seller")]
     # Side ("from" or "to") -> the trader ("buyer" or "seller") whose column it shares.
@@ -170,34 +172,36 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
         for side, trader in pairs
         if side in mapped and same(str(mapped[side]), str(mapped.get(trader, "")))
     }
-    once = replace(
+    unshared = replace(
         options, columns={key: header for key, header in mapped.items() if key not in shared}
     )
     columns = (
         tuple(_with_weights(column, options) for column in COLUMNS) if options.metals else COLUMNS
     )
-    header = find(sheets, columns, once)
+    header = find(sheets, columns, unshared)
     keys = {key: n for n, (key, _) in header.places.items()}
+    # A log with dates but no times uses the dates as times.
     dates = keys.get("date", keys.get("settlement_date"))
     if "time" not in keys and "time" not in options.defaults and dates is not None:
         header.places[dates] = "time", DATES_ALONE
     if "reference" not in keys:
         _take_numbered_reference(header, options)
+    # ``WAYS`` are the columns "paid" and "received", which replace "amount" and "side".
     if keys.keys() & WAYS:
         if both := [key for key in ("amount", "side") if key in mapped]:
             text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"
             raise FileError(text, remedy=Remedy.STATED)
-        once = replace(
-            once, units={key: unit for key, unit in once.units.items() if key != "amount"}
+        unshared = replace(
+            unshared, units={key: unit for key, unit in unshared.units.items() if key != "amount"}
         )
-    found = split_by_direction(table.read(header, columns, once, size=SIZE), options)
-    headers = found.headers
+    log = split_by_direction(table.read(header, columns, unshared, size=SIZE), options)
+    headers = log.headers
     for side, trader in pairs:
         if side not in headers and words(headers.get(trader, "")) in SIDES[side]:
             shared.setdefault(side, trader)
     for side, trader in shared.items():
         headers[side] = headers[trader]
-        for record in found.records:
+        for record in log.records:
             if trader in record.cells:
                 record.cells[side] = record.cells[trader]
-    return found
+    return log

@@ -80,13 +80,13 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     has_duration = whole(scenario.duration)
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
-    # If such a file was refused, it is unknown which accounts, parties and cities exist.
+    # If a data file of balances or parties was refused, some accounts and cities may be missing.
     files = ("genesis.balances.", "genesis.parties.")
     is_complete = not any(f"{path}.".startswith(files) for path in invalid)
     genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
     if whole(scenario.consensus) and is_withheld(scenario.consensus.protocol):
-        # The user's protocol is not imported, as when a stored run is only read. Most other rules
-        # need its declaration, and reading needs only the validators and the genesis.
+        # The protocol is a user's own code, which is not imported just to read a stored run. Most
+        # rules need that protocol, but reading needs only the validators and the genesis.
         needed = (*_validators(scenario), *genesis_problems)
         return [error for error in needed if error.path not in invalid]
     matrix = valid_matrix(scenario)
@@ -113,9 +113,11 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
     ]
-    if not (errors or invalid):  # Only a valid scenario has a plan, which shows who sends.
+    # This rule needs the list of planned transactions, which only a valid scenario can produce.
+    if not (errors or invalid):
         errors += placement_problems(scenario)
-    # A wrong node gets one error: the last, whose rule knows which nodes fit the kind of fault.
+    # Several rules may reject a fault's ``node``. Keep only the last error, which is the most
+    # specific one.
     last = {error.path: error for error in errors if error.path.endswith(".node")}
     return [
         error
@@ -125,7 +127,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
 
 
 def outage_problems(scenario: Scenario) -> list[ScenarioError]:
-    """The errors that a valid scenario can get from other targets and times of its outages."""
+    """Checks only the faults, for a valid scenario whose outages were given new nodes or times."""
     errors = [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
     return errors or list(placement_problems(scenario))
 
@@ -175,6 +177,7 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Checks ``calendar.extension``, the time by which a business day may close late."""
     hours, extension_us = scenario.calendar.hours, scenario.calendar.extension
     if not extension_us:
         return
@@ -264,6 +267,7 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Checks the selectors of all faults."""
     names, owned = NodeNames.of(scenario), owners(scenario)
     for path, selector in fault_selectors(scenario):
         if not selector.startswith((OWNER, ALL_VALIDATORS)):
@@ -287,19 +291,20 @@ def selectable_cities(scenario: Scenario) -> list[str]:
 def _workloads(
     scenario: Scenario, genesis: Genesis, keys: Keys, *, has_duration: bool
 ) -> Iterator[ScenarioError]:
+    """Checks each workload and, if all are valid, the transactions that they plan together."""
     yield from client_problems(scenario, genesis)
     revoked = list(revocation_problems(scenario, genesis))
     yield from revoked
-    sound = has_duration and not revoked
+    is_valid = has_duration and not revoked
     context = replace(context_of(scenario, genesis, keys), has_duration=has_duration)
-    for place, workload in entries("workload", scenario.workload, Workload):
+    for path, workload in entries("workload", scenario.workload, Workload):
         if not _readable(workload):
-            sound = False
+            is_valid = False
             continue
         for problem in workload.problems(context):
-            sound = False
-            yield replace(problem, path=f"{place}.{problem.path}" if problem.path else place)
-    if sound and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
+            is_valid = False
+            yield replace(problem, path=f"{path}.{problem.path}" if problem.path else path)
+    if is_valid and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
         yield from _recovery_proposer(scenario, genesis, keys)
         yield from _evidence_senders(scenario, genesis, keys)
         yield from client_count_problems(scenario, genesis, keys)
@@ -309,11 +314,14 @@ def _workloads(
 
 
 def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Report a workload that still uses an account after the verb ``move`` has taken its holdings
-    to another custodian. Verbs and ``trades`` follow the move, and a script names its accounts
-    itself."""
+    """Report a workload that uses an investor's old account after a ``move`` to another custodian.
+
+    Workloads of verbs (such as ``pay``) switch to the new account, and a script's author chooses
+    its accounts, so those two kinds are exempt.
+    """
     emptied: set[str] = set()
     for step in submissions(scenario, genesis, keys):
+        # A step's ``lane`` is one investor's part of a move. Its last account is the new one.
         if step.lane and step.type == "ACCOUNT_OPEN":
             emptied.update(step.lane.accounts[:-1])
         if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
@@ -336,7 +344,7 @@ def _holds_tables(value: Any) -> bool:
 
 
 def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Report proactive recovery without an idle validator party to propose key rotations."""
+    """Report a proactive recovery for which no validator's party is free to propose new keys."""
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
         if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
             remedy = "add a validator, or remove one validator's party from [[workload]]"

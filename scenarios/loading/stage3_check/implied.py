@@ -1,10 +1,12 @@
-"""Adds to a scenario's genesis the values that follow from the rest of it, from ``schema = 3`` on.
+"""Fills in two settings of a scenario's genesis that follow from the rest of the scenario.
 
-These are the cash account that pays for each securities account's purchases, and the dollar rate at
-which opening holdings count towards ``programme_cap``, the limit on all that is issued.
+- The ``cash_account`` of a securities account, which pays for its purchases. It is set if the
+  workloads always pay from one account, and that is not the default one.
+- A bond's exchange rate ``per_usd``. ``programme_cap`` limits the total issued, in dollars, so
+  bonds that are already held at the start (*opening holdings*) need a rate to count towards it.
 
-This happens once, when the scenario loads. Its genesis then stays the same when a search or a
-deployment replaces the workloads.
+Only files with ``schema = 3`` or later get these; ``scenario.meanings`` and ``has_new_defaults``
+test for that. They are set once, on loading, so replacing the workloads later can't change them.
 """
 
 from __future__ import annotations
@@ -32,13 +34,13 @@ from scenarios.workload import Workload
 
 
 def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
-    """Add cash accounts and the rates of opening holdings to a valid scenario; with any errors."""
+    """Returns a valid scenario with both settings filled in, and the errors that this revealed."""
     meanings = scenario.meanings
     if not (meanings.market_defaults or meanings.opening_holdings_count):
         return scenario, []
-    own, keys = scenario.genesis, cheap_keys(scenario)
+    spec, keys = scenario.genesis, cheap_keys(scenario)
     if has_new_defaults(scenario):
-        own = replace(own, accounts=by_key(own.accounts, _cash_accounts(scenario), "id"))
+        spec = replace(spec, accounts=by_key(spec.accounts, _cash_accounts(scenario), "id"))
     errors, rated = [], []
     if meanings.opening_holdings_count and (uncounted := uncounted_series(scenario)):
         genesis = make_genesis(scenario, keys)
@@ -52,28 +54,29 @@ def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
                     "leave them out"
                 )
                 errors.append(ScenarioError("genesis.policies.programme_cap", message))
-    scenario = replace(scenario, genesis=replace(own, series=by_key(own.series, rated, "id")))
+    scenario = replace(scenario, genesis=replace(spec, series=by_key(spec.series, rated, "id")))
     return scenario, errors + (checked_genesis(scenario, keys)[1] if rated else [])
 
 
 def with_workloads(scenario: Scenario, workloads: Iterable[Workload]) -> Scenario:
     """Replace a loaded scenario's workloads, so that a saved copy still has the same genesis.
 
-    It states the cash accounts that loading would otherwise derive from the new workloads.
+    Loading the copy would derive cash accounts from the new workloads. To prevent that, the
+    accounts concerned get their present cash account as an explicit setting.
     """
     scenario = replace(scenario, workload=tuple(workloads))
     if not has_new_defaults(scenario):
         return scenario
-    own, usual = scenario.genesis, usual_cash_accounts(merged(scenario).accounts)
+    spec, usual = scenario.genesis, usual_cash_accounts(merged(scenario).accounts)
     stated = (
         replace(account, cash_account=usual.get(account.id, account.id))
         for account in _cash_accounts(scenario)
     )
-    return replace(scenario, genesis=replace(own, accounts=by_key(own.accounts, stated, "id")))
+    return replace(scenario, genesis=replace(spec, accounts=by_key(spec.accounts, stated, "id")))
 
 
 def uncounted_series(scenario: Scenario) -> list[str]:
-    """If a scenario states a cap, the series with opening holdings that have no stated rate."""
+    """The ids of the series (bonds) that count towards a cap but have no dollar rate yet."""
     if scenario.genesis.policies.programme_cap is None:
         return []
     held = {balance.asset for balance in cheap_genesis(scenario).balances}
@@ -85,8 +88,8 @@ def uncounted_series(scenario: Scenario) -> list[str]:
 
 
 def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
-    """The last rate up to a series' issue date or else the first one after it, in 10^-4 per USD;
-    0 if the scenario has none."""
+    """The dollar rate of a series' currency, times 10,000: the last one fixed by its issue date,
+    or else the first one after it. Returns 0 if the scenario has no rate."""
     if series.currency == USD:
         return UNIT_E4
     steps = outline(context_of(scenario, genesis, cheap_keys(scenario)))
@@ -100,13 +103,12 @@ def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
         for day, rate_e4, currency in fixings
         if (currency or genesis.currency) == series.currency
     )
-    known = [(day, rate_e4) for day, rate_e4 in rates if day <= series.issue_date] or rates[:1]
-    return known[-1][1] if known else 0
+    usable = [(day, rate_e4) for day, rate_e4 in rates if day <= series.issue_date] or rates[:1]
+    return usable[-1][1] if usable else 0
 
 
 def _cash_accounts(scenario: Scenario) -> list[AccountSpec]:
-    """Entries that set ``cash_account`` for each account whose purchases the workloads pay from a
-    single account, if that is not the default one."""
+    """The entries that set ``cash_account``, by the first rule in the module's docstring."""
     accounts = merged(scenario).accounts
     usual, paying = usual_cash_accounts(accounts), paying_accounts(accounts, scenario.workload)
     return [

@@ -1,7 +1,9 @@
-"""Warns where weekends and holidays don't pass as the author of a scenario probably expects.
+"""Warns of two surprises with weekends and holidays, in scenarios whose days last 24 hours.
 
-From schema 3 (a version of the scenario format), a clock with 24-hour days runs through closed days
-(``RealWeeks``), so a step may fall on one by accident. In older files, it skips them.
+- Before version 3 of the file format (``schema``), the clock skips closed days. An outage of two
+  days that begins on a Friday then lasts until Tuesday.
+- From version 3 on, the clock runs through them (``RealWeeks``). A transaction that is planned at
+  an offset such as "5d" may then fall on a closed day by accident.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from chainsim.explore.generate.model import (
     hostile_in,
     model_of,
 )
-from chainsim.explore.generate.strategies.byzzfuzz import NETWORK, PROCESS, mutable_fields
+from chainsim.explore.generate.strategies.byzzfuzz import MAX_NETWORK, MAX_PROCESS, mutable_fields
 from chainsim.explore.generate.strategies.priorities import DEPTH, MAX_OTHERS
 from chainsim.explore.generate.strategies.twin_rounds import ROUNDS
 from chainsim.explore.mutants import Planted, planted
@@ -116,8 +116,8 @@ def test_byzzfuzz_generates_few_faults_and_confines_each_to_one_round() -> None:
         byzantine = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
         cuts = [fault for fault in scenario.faults if isinstance(fault, Mangle)]
         assert len(byzantine) + len(cuts) == len(scenario.faults) > 0
-        assert len([fault for fault in byzantine if not is_additional(fault)]) <= PROCESS
-        assert len(cuts) <= 2 * NETWORK
+        assert len([fault for fault in byzantine if not is_additional(fault)]) <= MAX_PROCESS
+        assert len(cuts) <= 2 * MAX_NETWORK
         assert len(hostile_in(scenario)) <= 1
         assert all(cut.view is not None and isinstance(cut.type, str) for cut in cuts)
         for fault in byzantine:

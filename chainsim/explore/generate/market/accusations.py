@@ -1,10 +1,10 @@
-"""Draws EVIDENCE transactions, which accuse a validator of misbehaviour and show its signed
-messages.
+"""Generates EVIDENCE transactions, to test that the ledger accepts only true accusations.
 
-Some are real proofs against a Byzantine validator, the *culprit*. The others try to frame an honest
-validator, with messages that it may rightly sign and messages that the culprit forges in its name.
-The check ``authority`` fails if the ledger accepts one of those. ``extremes`` adds all of them to
-runs of a ledger without a network.
+Such a transaction accuses a validator of misbehaviour, and shows its signed messages. Some
+generated ones are real proofs against a Byzantine validator, the *culprit*. The others try to frame
+an honest validator, with harmless messages of its own and with forgeries in its name. The check
+``authority`` fails if the ledger accepts one of those. The module ``extremes`` inserts them into a
+``Plan``: random transactions, grouped in rounds, for a ledger without a network.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from scenarios.support.rng import Stream
 from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
 
 BYZANTINE_ODDS: Final = 8
-"""One seed in this many has a Byzantine validator, against which no proof counts as false."""
+"""One seed in this many has a Byzantine validator. Only those seeds get accusations."""
 
 _Sign = Callable[[Any], Any]
 
@@ -40,11 +40,11 @@ def byzantine_validator(seed: int, committee: Committee) -> str | None:
 
 
 def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[tuple[int, Draft]]:
-    """Yield (round of the plan, transaction): one accusation for each verdict that the protocol's
-    verifiers of evidence can give.
+    """Yield (round of the plan, transaction) for a small, representative set of accusations.
 
-    There are thousands of candidates, most of which fail the same test. A verifier that lacks a
-    test gives a verdict of its own, so the candidate that exposes it is always among those sent.
+    There are thousands of candidates, and most are rejected for the same reason. So they are
+    grouped by the protocol's verdict, and one of each group is sent. If the verifier has a bug that
+    lets a false accusation pass, that accusation gets a group of its own, and so is sent.
     """
     genesis = plan.genesis
     culprit = byzantine_validator(plan.context.seed, genesis.committee)
@@ -68,7 +68,7 @@ def _verdict_on(accusation: Misbehaviour, rules: Rules) -> str:
     """A text that is the same for all accusations that a verifier treats alike."""
     try:
         verdict = verify(accusation, rules)
-    except Exception as error:  # the run reports it, when the ledger verifies the same accusation
+    except Exception as error:  # the ledger will raise it again in the run, which reports it
         return repr(error)
     return accusation.kind if verdict.holds else verdict.why
 
@@ -99,11 +99,10 @@ def _history(
     """The messages of a validator that commits block 1 in view 0, and block 2 in view 1.
 
     They bear the name of ``sender`` and the signature of ``signer``. With ``lies``, they name other
-    blocks, and the view changes omit what was prepared. Either history alone has no two conflicting
-    votes.
+    blocks, and the view changes omit what was prepared. Each version is consistent by itself, so
+    conflicting votes arise only from mixing the two.
     """
-    # Every message begins with (chain, epoch, sender). A vote goes on with view, sequence and
-    # digest.
+    # A message's fields begin with (chain, epoch, sender); a vote adds (view, sequence, digest).
     head, sign = (plan.genesis.hash, 0, sender), _signing(plan, signer)
     first, second = (digest_of("block", sequence, lies) for sequence in (1, 2))
     messages: list[Message] = [Checkpoint(*head, 1, first), Checkpoint(*head, 2, second)]
@@ -125,8 +124,11 @@ def _history(
 def _new_views(
     opens: Opens, plan: Plan, accused: NodeId, culprit: NodeId
 ) -> Iterator[Misbehaviour]:
-    """Accuse a correct NEW-VIEW of PBFT of being bogus; ``opens`` builds that message. The proofs
-    are its own VIEW-CHANGEs, too few of them, or include one of another view or a forged one."""
+    """Yield false accusations that a correct PBFT NEW-VIEW is bogus; ``opens`` builds that message.
+
+    The supposed proof is the message's VIEW-CHANGEs: all of them, all but one, or with one replaced
+    by a message of another view or by a forgery.
+    """
     chain, committee = plan.genesis.hash, plan.genesis.committee
     # The leaders take turns, so the leader of view 0 also leads this view.
     view = 3 * len(committee.leaders)  # later than all of ``_history``

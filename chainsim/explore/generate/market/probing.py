@@ -1,16 +1,17 @@
-"""Inserts random transactions that interfere with a market's planned ones, to test the ledger
-alone.
+"""Fuzzes the ledger by inserting random transactions between a market's planned ones (*steps*).
 
-A *probe* aims at an open deal or at the next planned transaction (*step*). It tries transactions
-that name one of the ledger entries involved, without committing them (``Trial``). Of the accepted
-ones it sends the one with the widest and rarest effect. It also sends refused ones, above all rare
-ones, for the run's checks to judge. Some amounts are first raised to the limit at which the
-ledger's answer changes.
+Purely random transactions would nearly all be refused. So each *probe* has an *aim*: the next step,
+or an open *deal* (an auction, trade, offer or payment). For example, it may freeze the buyer's cash
+just before a trade settles. A probe works as follows:
 
-Probes obstruct the plan. To let its deals finish, a probe that blocks a step may be undone, and
-refused steps are sent again once the ledger would accept them.
+1. It generates a few transactions that name a ledger entry which the aim reads or writes.
+2. It executes each without committing it (a ``Trial``).
+3. It sends the accepted one with the widest and rarest effect, sometimes with its amount raised to
+   the ledger's limit. It also sends some refused ones, so that the checks see refusals too.
 
-An entry's key is a tuple of its kind and its names, such as ("account", "bank-a/cash").
+So that deals still finish, a probe that blocks a step may be undone, and a refused step is sent
+again once the ledger would accept it. An entry's key is a tuple of its kind and its names, such as
+("account", "bank-a/cash").
 """
 
 from __future__ import annotations
@@ -46,14 +47,14 @@ square of its size."""
 TRIALS: Final = 5
 """The number of transactions that one probe tries."""
 DULL: Final = 10
-"""A transaction that misses its aim is sent this many times less often."""
+"""The factor by which a transaction that hardly affects its aim is less likely to be sent."""
 MAX_WAITING: Final = 12
 """The number of refused steps that are kept for another attempt."""
 DEALS: Final[frozenset[str]] = frozenset({kinds.AUCTION, kinds.DVP, kinds.OFFER, kinds.PAYMENT})
 ENDED: Final = ("SETTLED", "CANCELLED", "EXPIRED")
 """A deal is open unless it has one of these statuses."""
 SUBJECTS: Final[frozenset[str]] = DEALS | {kinds.ACCOUNT, kinds.PARTY, kinds.SERIES}
-"""The kinds of entry by which transaction types are matched to a target."""
+"""The kinds of entry that decide which transaction types can refer to a given entry."""
 
 
 class Prober:
@@ -65,7 +66,8 @@ class Prober:
         self._stream: Final = (stream := context.stream("probes"))
         self._rate: Final = stream.pick(RATES)
         self._weights: Final = {type_: _weight(type_) for type_ in tx.BODIES}
-        """A type loses weight with each refusal, and regains it when it is accepted."""
+        """The odds of trying each transaction type. Refusals lower them, and a success resets
+        them."""
         self._preview: Final = Preview(context.genesis)
         self._candidates: Final = Candidates(
             self._preview, stream, sorted({step.at_us for step in plan})
@@ -73,8 +75,7 @@ class Prober:
         self._models: Final[dict[str, list[Draft]]] = {type_: [] for type_ in tx.BODIES}
         """The planned transactions of each type, from which candidates copy fields."""
         self._seen: Final[Counter[Hashable]] = Counter()
-        """The number of trials with each signature, which is the same for trials with similar
-        effects."""
+        """The number of trials so far, by ``Trial.signature``, which groups similar effects."""
         self._deals: Final[dict[Key, Trial]] = {}
         """The last step of each deal."""
         self._inserted: Final[dict[Key, Draft]] = {}
@@ -91,11 +92,11 @@ class Prober:
         """Yield the run's blocks. The caller must execute each on ``ledger()`` before the next."""
         for at_us, steps in groupby(self._plan, attrgetter("at_us")):
             self._preview.begin_block(ledger(), at_us)
-            block = list(self._retried())
+            block = list(self._retry_refused())
             deals = [step for key, step in self._deals.items() if self._is_open(key)]
             # Probe two open deals. One whose last step moved or reserved value gets more probes.
             for deal in self._stream.sample(deals, 2):
-                for _ in range(self._rounded(self._rate * (4 if deal.postings else 1) // 2)):
+                for _ in range(self._random_round(self._rate * (4 if deal.postings else 1) // 2)):
                     block += self._probe(deal)
             yield block + [sent for step in steps for sent in self._with_probes(step)]
 
@@ -103,7 +104,7 @@ class Prober:
         deal = self._preview.get(key)
         return deal is not None and deal.status not in ENDED
 
-    def _retried(self) -> Iterator[Submission]:
+    def _retry_refused(self) -> Iterator[Submission]:
         """Resend the planned transactions that the ledger refused earlier but would accept now."""
         waiting, self._waiting = self._waiting[-MAX_WAITING:], []
         for old in waiting:
@@ -119,14 +120,14 @@ class Prober:
         """Yield a planned transaction, after random ones that touch the same ledger entries."""
         trial = self._try(step)
         size = len({key[0] for key in trial.read}) if trial.code == OK else 0
-        for _ in range(self._rounded(self._rate * size**2 // USUAL_SIZE**2)):
+        for _ in range(self._random_round(self._rate * size**2 // USUAL_SIZE**2)):
             yield from self._probe(trial)
             trial = self._try(step)
         yield self._send(trial)
         if trial.code != OK:
             self._waiting.append(trial)
             if self._stream.bits(1):
-                yield from self._undone(trial)
+                yield from self._undo_probe(trial)
 
     def _probe(self, aim: Trial) -> Iterator[Submission]:
         """Yield random transactions on the ledger entries of ``aim``; at most one is accepted."""
@@ -142,36 +143,35 @@ class Prober:
             self._seen[signature] += 1
             if trial.code == OK:
                 self._weights[type_] = _weight(type_)
-                accepted.append((self._worth(trial, aim) // self._seen[signature], draft, trial))
+                accepted.append((self._score(trial, aim) // self._seen[signature], draft, trial))
                 continue
-            # The transaction was refused. Send it mainly if such refusals are rare, or if the
-            # ledger raised.
+            # Send a refused transaction mainly if its refusal is rare, or if the ledger crashed.
             self._weights[type_] = self._weights[type_] * 3 // 4
             odds = self._seen[signature] * (1 if target in trial.read else DULL)
             if trial.code == RAISED or stream.chance(2 * PPM // (1 + odds)):
                 yield trial.step
         if not accepted:
             return
-        worth, draft, trial = max(accepted, key=itemgetter(0))
+        score, draft, trial = max(accepted, key=itemgetter(0))
         # The best accepted transaction is sent with a probability of its score.
-        if stream.chance(worth):
+        if stream.chance(score):
             if stream.bits(1):
                 trial, beyond = self._at_limit(draft, trial)
                 yield from (refused.step for refused in beyond)
             self._inserted.update(dict.fromkeys(trial.written, draft))
             yield self._send(trial)
 
-    def _worth(self, trial: Trial, aim: Trial) -> int:
+    def _score(self, trial: Trial, aim: Trial) -> int:
         """Score an accepted transaction, in ppm: higher if it writes more kinds of ledger entry,
         and low if it shares no entry with ``aim`` or only changes a deal's status."""
-        worth = PPM * len({key[0] for key in trial.written})
+        score = PPM * len({key[0] for key in trial.written})
         only_advances_deal = DEALS & kinds_named_by(trial.step.type) and not trial.postings
         is_unrelated = trial.written.keys().isdisjoint((*aim.read, *aim.written))
-        return worth // DULL if only_advances_deal or is_unrelated else worth
+        return score // DULL if only_advances_deal or is_unrelated else score
 
     def _draft(self, target: Key, aim: Trial) -> Draft | None:
-        """Generate a transaction that refers to the ledger entry ``target``, and to no kind of deal
-        that ``aim`` doesn't touch. None if that fails."""
+        """Generate a transaction that refers to the ledger entry ``target``; None if that fails. It
+        may name only the kinds of deal that ``aim`` involves."""
         stream, names = self._stream, self._preview.names
         named = {kind for kind in SUBJECTS if not names[kind].keys().isdisjoint(target[1:])}
         if set(self._preview.genesis.currencies).intersection(target):
@@ -187,8 +187,7 @@ class Prober:
         draft = self._candidates.draw(
             type_, target, stream.pick((model, _draft_of(aim.step), None))
         )
-        # Sometimes the co-signers give signed approvals instead, whose deadline may just have
-        # passed.
+        # Sometimes replace the co-signatures by approvals signed in advance, perhaps just expired.
         if draft and draft.cosigners and not stream.below(8):
             until_us = self._preview.block.time_us + stream.pick((-1, 0, 0, PPM))
             terms = Approving(by=draft.cosigners, deadline=until_us, nonce=stream.bits(60))
@@ -197,8 +196,11 @@ class Prober:
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
 
     def _at_limit(self, draft: Draft, trial: Trial) -> tuple[Trial, list[Trial]]:
-        """Bisect for the largest amount at which a transaction still writes the same ledger
-        entries. Return that trial, and the trial with one unit more if the ledger refuses it."""
+        """Bisect for the largest amount at which a transaction still writes the same entries.
+
+        Returns (accepted trial, refused trials). If one unit more is refused, these are the trials
+        at and above the limit. If it is accepted with another effect, it is the only one returned.
+        """
         old = getattr(draft.body, "amount", None)
         if not isinstance(old, int | tx.Money):
             return trial, []
@@ -222,10 +224,10 @@ class Prober:
                 high, beyond = middle, attempt
         return (beyond, []) if beyond.code == OK else (trial, [beyond])
 
-    def _undone(self, refused: Trial) -> Iterator[Submission]:
-        """Yield a transaction that reverses the inserted one which blocked the step ``refused``. It
-        is sought among the types with the same fields, such as UNFREEZE for FREEZE."""
-        # Take as the cause a probe that wrote one of the last two entries that the step read.
+    def _undo_probe(self, refused: Trial) -> Iterator[Submission]:
+        """Yield a transaction that reverses the probe that blocked the step ``refused``, if one is
+        found. Candidates are the types with the same fields, such as UNFREEZE for FREEZE."""
+        # A step stops at the entry that blocks it, so blame a probe that wrote one of the last two.
         cause = next(filter(None, map(self._inserted.get, list(refused.read)[:-3:-1])), None)
         if cause is None:
             return
@@ -242,7 +244,7 @@ class Prober:
                         yield self._send(trial)
                         return
 
-    def _rounded(self, ppm: int) -> int:
+    def _random_round(self, ppm: int) -> int:
         """Round ``ppm`` / 1,000,000 up or down at random, so that the mean is exact."""
         return (ppm + self._stream.below(PPM)) // PPM
 

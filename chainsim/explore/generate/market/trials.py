@@ -1,11 +1,11 @@
 """Trial executions: what a transaction would do at some point of a ledger's next block.
 
-``probing`` and ``obstruction`` use trials to choose the transactions that they send. A trial
-records the *entries* of the ledger's state that it reads and writes; an entry's key is its kind
-followed by its names, such as ("account", "bank-a/cash").
+The ledger's fuzzers, ``probing`` and ``obstruction``, use trials to choose the transactions that
+they send. A trial records the *entries* of the ledger's state that it reads and writes; an entry's
+key is its kind followed by its names, such as ("account", "bank-a/cash").
 
-Trials only guide the search, and no verdict depends on them. They ignore the request that would
-carry the transaction, and the trades that expire at the start of a block.
+Trials only guide the search, so they may be inexact. They skip the checks of the enclosing request,
+such as its signature, and the expiry of trades at the start of a block.
 """
 
 from __future__ import annotations
@@ -105,7 +105,7 @@ def fork(old: BlockScope) -> BlockScope:
 
 
 def effect_of(block: BlockScope, step: Submission | None) -> Effect:
-    """Try a transaction, or for None the settlement cycle that ends the block."""
+    """The effect of ``step`` or, if it is None, of settling the queues at the end of the block."""
     if step:
         trial = Trial(block, step)
         written = {key: value for key, value in trial.written.items() if value is not None}

@@ -5,8 +5,10 @@ After Winter et al., "Randomized Testing of Byzantine Fault Tolerant Algorithms"
 partition in one round) and a few process faults (one validator's messages of one round, slightly
 changed for some receivers by the behaviour ``mutate-round``).
 
-If the simulator can't read a protocol's messages (it is *opaque*), the strategy ``stages`` with the
-behaviour ``alter-messages`` takes the place of both.
+This needs readable messages. For a protocol whose messages are *opaque* to the simulator, the
+strategy ``stages`` is used instead, with a Byzantine validator that alters messages or is silent.
+
+A ``Draw`` holds the random stream, and its ``cast`` describes the validators and their protocol.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
-MOVES: Final = (
+CHANGE_FIELDS: Final = (
     "prepared",
     "prepared",
     "stable",
@@ -45,9 +47,9 @@ WITHOUT_VIEW: Final = (Checkpoint.TYPE,)
 """The message types that name no view."""
 VIEWS: Final = 4
 """Faults are limited to this many views, from the first one on."""
-NETWORK: Final = 3
+MAX_NETWORK: Final = 3
 """Maximum number of network faults per run."""
-PROCESS: Final = 3
+MAX_PROCESS: Final = 3
 """Maximum number of process faults per run, all at one validator."""
 LENGTHS: Final = (3, 16)
 """Minimum and maximum duration of network faults, in time-outs."""
@@ -63,7 +65,7 @@ def mutable_fields(protocol: Declaration) -> dict[str, tuple[str, ...]]:
     """Map each message type to the fields that ``mutate-round`` may alter."""
     proposal, *votes = protocol.agreement
     moves = {
-        kind.TYPE: (*(name for name in MOVES if name in kind.__struct_fields__), "all")
+        kind.TYPE: (*(name for name in CHANGE_FIELDS if name in kind.__struct_fields__), "all")
         for kind in protocol.changes
     }
     return {
@@ -88,15 +90,16 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         raise CantDraw("byzzfuzz needs at least two validators")
     draw = Draw(stream, cast_of(scenario), model)
     draw.budget = min(draw.budget, Budget(scenario).spare)
-    process = stream.between(0, PROCESS) if draw.budget > 0 else 0
-    network = stream.between(0 if process else 1, NETWORK)
+    process_faults = stream.between(0, MAX_PROCESS) if draw.budget > 0 else 0
+    network_faults = stream.between(0 if process_faults else 1, MAX_NETWORK)
     length_us = draw.cast.timeout_us * stream.between(*LENGTHS)
     faults: list[Fault] = []
-    for view in _views(stream, network):
-        faults += _network(draw, view, length_us)
-    if process:
-        who = draw.make_byzantine(draw.cast.leaders[: draw.cast.f + 2])
-        faults += [_process(draw, who, view) for view in _views(stream, process)]
+    for view in _views(stream, network_faults):
+        faults += _network_fault(draw, view, length_us)
+    if process_faults:
+        # Choose among the first leaders, since the faults affect only the first views.
+        attacker = draw.make_byzantine(draw.cast.leaders[: draw.cast.f + 2])
+        faults += [_process_fault(draw, attacker, view) for view in _views(stream, process_faults)]
     return with_faults(scenario, with_minimal_deviations(faults, scenario, model, losses=False))
 
 
@@ -114,7 +117,7 @@ def _views(stream: Stream, count: int) -> list[int]:
     return views
 
 
-def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
+def _network_fault(draw: Draw, view: int, length_us: int) -> list[Fault]:
     """Draw a partition that drops the messages of one type in one view."""
     kind = draw.stream.pick(phases(draw.cast.protocol))
     first, second = draw.split()
@@ -125,17 +128,17 @@ def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
     return round_losses(kind, view, links, length_us)
 
 
-def _process(draw: Draw, who: dict[str, Any], view: int) -> Fault:
+def _process_fault(draw: Draw, attacker: dict[str, Any], view: int) -> Fault:
     """Draw a Byzantine fault that alters one message type in one view, for some or all peers."""
     stream = draw.stream
     known = mutable_fields(draw.cast.protocol)
     kind = stream.pick(tuple(known))
-    fields: dict[str, Any] = {**who, "behaviour": "mutate-round", "types": (kind,)}
+    fields: dict[str, Any] = {**attacker, "behaviour": "mutate-round", "types": (kind,)}
     fields["field"] = stream.pick(known[kind])
     fields["step"] = stream.pick((-1, 1))
     if kind not in WITHOUT_VIEW:
         fields["view"] = view
-    others = [id_ for id_ in draw.cast.ids if id_ != who["node"]]
+    others = [id_ for id_ in draw.cast.ids if id_ != attacker["node"]]
     if stream.chance(800_000):
         fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
     return FAULTS[BYZANTINE](**fields)

@@ -1,9 +1,10 @@
 """Generates the scenarios of the search strategy ``stages``, each with a sequence of ``stage``
 faults.
 
-A *stage* isolates some validators until its *cue*, such as an election or a decision, or until its
-time is up. Then the next stage begins, and isolates others. The module ``stages`` draws the single
-stages, and ``plain`` the cluster.
+A *stage* is a fault that isolates some validators until its *cue*, such as an election or a
+decision, or until its time is up. Then the next stage begins, and isolates others. For example:
+isolate v1 until a new leader is elected, and then isolate that leader until the next decision.
+``StageDrawer`` draws each stage; this module chains them and fits the run's length to them.
 """
 
 from __future__ import annotations
@@ -35,8 +36,8 @@ STAGE: Final = "stage"
 
 
 def schedule(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """Return the cluster of ``base`` with plain requests and a random sequence of stages. Raises
-    ``CantDraw``."""
+    """Return the validators of ``base`` with a workload of simple requests and a random sequence
+    of stages. Raises ``CantDraw`` if ``base`` doesn't suit this strategy."""
     stream, model = Stream(seed, "explore/schedule"), admitted(model, declared(base))
     scenario = plain_cluster(base, model, seed, stream, ODDS[declared(base).fault_model].rates)
     scenario = replace(scenario, faults=tuple(lasting_faults(scenario, model, stream)))
@@ -50,36 +51,38 @@ def schedule_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
 
 def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) -> Scenario:
     """Keep the first ``kept`` stage faults of ``scenario``, and append new random stages."""
-    places = [place for place, fault in enumerate(scenario.faults) if isinstance(fault, Stage)]
-    faults = list(scenario.faults[: places[kept - 1] + 1] if kept else _lasting_of(scenario))
+    indexes = [index for index, fault in enumerate(scenario.faults) if isinstance(fault, Stage)]
+    faults = list(scenario.faults[: indexes[kept - 1] + 1] if kept else _lasting_faults(scenario))
     [requests] = scenario.workload
     assert isinstance(requests, Requests)
     gap_us = HOUR_US // requests.rate  # the time between two requests
-    drawer = StageDrawer(scenario, admitted(model, declared(scenario)), stream, gap_us)
-    for _ in range(stream.between(*drawer.odds.lengths)):
-        faults += drawer.after(faults[-1] if faults and isinstance(faults[-1], Stage) else None)
-    # Requests go on until the stages have probably ended, and the run until they surely have.
+    generator = StageDrawer(scenario, admitted(model, declared(scenario)), stream, gap_us)
+    for _ in range(stream.between(*generator.odds.lengths)):
+        faults += generator.after(faults[-1] if faults and isinstance(faults[-1], Stage) else None)
+    # Requests continue for the stages' estimated duration. The run lasts for their maximum
+    # duration, and then long enough for the network to recover.
     stages = [fault for fault in faults if isinstance(fault, Stage)]
-    timeout_us = drawer.cast.timeout_us
-    wait_us = drawer.odds.wait * timeout_us
-    stop_us = sum(_usual_us(stage, wait_us, gap_us) for stage in stages) + 3 * timeout_us
+    timeout_us = generator.cast.timeout_us
+    wait_us = generator.odds.wait * timeout_us
+    stop_us = sum(_estimated_us(stage, wait_us, gap_us) for stage in stages) + 3 * timeout_us
     longest_us = max(stop_us, sum(stage.for_ or 0 for stage in stages))
-    quiet = replace(
+    faultless = replace(
         scenario,
         duration=longest_us + RECOVERY * timeout_us,
         workload=(replace(requests, stop=stop_us),),
         faults=(),
     )
-    return with_faults(quiet, [until_last_request(fault, stop_us) for fault in faults])
+    return with_faults(faultless, [until_last_request(fault, stop_us) for fault in faults])
 
 
-def _usual_us(stage: Stage, wait_us: int, gap_us: int) -> int:
+def _estimated_us(stage: Stage, wait_us: int, gap_us: int) -> int:
     """An estimate of a stage's duration, so that requests keep coming until the last stage."""
     assert stage.for_ is not None
+    # Wait for the first cue, one request for each further cue, and the stage's time after them.
     usual_us = wait_us + (stage.count - 1) * gap_us + stage.linger
     return stage.for_ if stage.cue is None else min(stage.for_, usual_us)
 
 
-def _lasting_of(scenario: Scenario) -> list[Fault]:
-    """The scenario's faults that no event triggers."""
+def _lasting_faults(scenario: Scenario) -> list[Fault]:
+    """The faults that last for the whole run, such as a Byzantine validator."""
     return [fault for fault in scenario.faults if fault.when is None]

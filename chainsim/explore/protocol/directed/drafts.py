@@ -1,8 +1,12 @@
-"""Edits a message's JSON part by part, so that ``forgeries`` can forge messages of any protocol.
+"""Edits a message as generic JSON, so that ``forgeries`` can forge messages of any protocol.
 
-A *path* is the keys that lead to a part, and ``Layout`` tells which parts are signed and by whom.
-An object's class is under the key ``MARK``, and a list or set is wrapped, as in {"@list": [...]}.
-Edits copy only what they change; the documents share all other parts.
+A ``Place`` is a part of a message that its sender could change without breaking another validator's
+signature; ``Layout`` tells which parts are signed, and by whom. A ``Draft`` is a message under
+edit. If it changes a value such as a block's hash, a *substitution* makes the same change wherever
+else that value occurs, so that the forgery stays consistent.
+
+A *path* is the keys that lead to a part. An object's class is under the key ``MARK``, and a list or
+set is wrapped, as in {"@list": [...]}. Edits copy only what they change, and share the rest.
 """
 
 from __future__ import annotations
@@ -18,10 +22,10 @@ from consensus.declaring.external import Path, field_at
 from nodes.byzantine.forging.signed_parts import Key, Layout, parts
 
 MAX_DEPTH: Final = 5
-"""Maximum nesting depth of a changed part, in keys. It bounds the places in a chain of blocks."""
+"""Maximum length of a path. Without it, a message with nested blocks would have too many places."""
 
 Substitutions = dict[Hashable, Any]
-"""The new value for each old one, which ``key_of`` identifies."""
+"""Maps ``key_of`` an old value to the new value."""
 
 
 class Place(NamedTuple):
@@ -36,16 +40,19 @@ class Place(NamedTuple):
 
 
 def field_id_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
-    """Identify the field ``key`` of ``holder``: by the holder's class, or else by ``outer``, the
-    identity of the field that contains the holder."""
+    """An identifier of the field ``key`` of ``holder``, such as ``("Vote", "round")``. If the
+    holder has no class, the identifier ``outer`` of the enclosing field takes the place of the
+    class."""
     if type(holder) is dict:
         return holder.get(MARK, outer), key
-    # A message that is a tuple has fields, but the items of a nested list are all alike.
+    # Positions in a top-level tuple count as fields, but all items of a nested list share one id.
     return outer, key if outer == () else "item"
 
 
-def places_in(document: Any, mutable: Mapping[str, Path], layout: Layout, own: str) -> list[Place]:
-    """List the parts of a message that the validator ``own`` can change: the ``mutable`` fields,
+def places_in(
+    document: Any, mutable: Mapping[str, Path], layout: Layout, sender: str
+) -> list[Place]:
+    """List the parts of a message that the validator ``sender`` can change: the ``mutable`` fields,
     and everything inside them that no other validator has signed."""
     places: list[Place] = []
     # The path of a list or set leads into its wrapper, such as {"@list": …}.
@@ -61,28 +68,28 @@ def places_in(document: Any, mutable: Mapping[str, Path], layout: Layout, own: s
             for length in range(len(path)):
                 field_id = field_id_of(field_id, field_at(document, path[:length]), path[length])
             value = field_at(document, path)
-        except LookupError:  # a program may list a field that only some of its messages have
+        except LookupError:  # only some messages of this kind may have the field
             continue
-        places += places_from(Place(path, field_id, value), layout, own)
+        places += places_from(Place(path, field_id, value), layout, sender)
     return places
 
 
-def places_from(place: Place, layout: Layout, own: str) -> Iterator[Place]:
-    """A place, and those inside it."""
+def places_from(place: Place, layout: Layout, sender: str) -> Iterator[Place]:
+    """Yield ``place`` and, recursively, the places inside it that ``sender`` can change."""
     yield place
     members = parts(place.value)
     signer_key = layout.signer_key(place.value)
-    is_foreign = signer_key is not None and members[signer_key] != own
+    is_foreign = signer_key is not None and members[signer_key] != sender
     if not members or is_foreign or len(place.path) >= MAX_DEPTH:
         return
-    is_certified = any(signer != own for signer, _ in layout.signatures(place.value))
+    is_certified = any(signer != sender for signer, _ in layout.signatures(place.value))
     for key, part in members.items():
-        voter = parts(part).get(layout.signer_key(part), own)  # type: ignore[arg-type]
-        is_foreign_item = type(place.value) is list and voter != own
+        voter = parts(part).get(layout.signer_key(part), sender)  # type: ignore[arg-type]
+        is_foreign_item = type(place.value) is list and voter != sender
         if key not in (MARK, signer_key, *KIND_FIELDS) and not is_foreign_item:
             field_id = field_id_of(place.field_id, place.value, key)
             inner = Place((*place.path, key), field_id, part, is_certified)
-            yield from places_from(inner, layout, own)
+            yield from places_from(inner, layout, sender)
 
 
 class Draft:
@@ -100,8 +107,9 @@ class Draft:
         self.places = [other for other in self.places if other.path[:length] != place.path]
 
     def substitute(self, substitutions: Substitutions, origin: Path = ()) -> None:
-        """Apply substitutions in all places. A certified value is replaced only if the original
-        change, at the path ``origin``, was within the same certificate."""
+        """Apply ``substitutions`` throughout the message. A value that others' votes certify is
+        left alone, unless the edit that began this, at the path ``origin``, is in that
+        certificate."""
         if not substitutions:
             return
         for place in list(self.places):
@@ -129,7 +137,7 @@ def key_of(field: Key, value: Any) -> Hashable:
 
 
 def substitutions_of(field: Key, old: Any, new: Any) -> Substitutions:
-    """Map the parts of ``old`` to the different ones in their place in ``new``."""
+    """The substitutions that turn ``old`` into ``new``: of the whole, and of each changed part."""
     if old == new or type(old) is not type(new):
         return {}
     substitutions: Substitutions = {}

@@ -1,8 +1,9 @@
-"""Collects from a run's chain the notable events that its summary tells, each as an ``Act``.
+"""Collects from a run's chain the notable events that its summary mentions, each as an ``Act``.
 
-An act is a *ruling* (an authority's order, such as a freeze), a *refusal* by the ledger, a *lapse*
-(an allotment that a limit on holders cancelled) or a *move* (an investor's change of custodian). A
-*verb* is the scenario's action, such as ``pay``, that sent the transaction.
+An act is a *ruling* (an authority's order, such as a freeze), a *refusal* by the ledger, a *move*
+(an investor's change of custodian), or a *lapse*. A lapse is an allotment of bonds that was
+cancelled because it would break a *limit on holders* (``HOLDERS``), such as a cap on one investor's
+share. A *verb* is the scenario's action, such as ``pay``, that sent the transaction.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
     """The acts of a run, apart from those of attacking clients."""
     groups = defaultdict[object, list[Act]](list)
     for act in _single_acts(result, attackers):
-        # The freeze of a whole account states no amount, so no total may include it.
+        # Acts without an amount (a whole account's freeze) stay apart, or totals would mislead.
         key = act.kind, act.type, act.code, act.verb, act.limit, act.custodian, bool(act.amounts)
         groups[key, act.series].append(act)
     acts: list[Act] = []
@@ -64,9 +65,10 @@ def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
     deliveries = _Deliveries(table)
     for block in result.chain:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            # A probe is an empty transaction that only tests whether the network is serving.
             if request.operation == PROBE or receipt.client in attackers:
                 continue
-            # A deployment may lack the trace of the client, and with it the row.
+            # For a real network, the client's trace may be missing, and with it the row.
             row = rows.get((receipt.height, receipt.index))
             if requests.is_copy(receipt) or (row and is_incidental(row, requests)):
                 continue
@@ -79,14 +81,14 @@ def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
 
 
 class _Deliveries:
-    """Finds what a request was to deliver, which the ledger's refusal doesn't state."""
+    """Finds the transfers that a request would have made; a refusal's receipt doesn't list them."""
 
     def __init__(self, table: SettlementTable) -> None:
         self._table: Final = table
 
     def of(self, request: Request, lapse_code: str = "") -> Iterator[Leg]:
-        """Yields the transfers that a request or its deal was to make. With ``lapse_code``, a
-        deal's transfers count only if they lapsed with that code."""
+        """Yields the request's own transfers or, if it has none, those of the trade or sale that it
+        names. With ``lapse_code``, the latter count only if they lapsed with that code."""
         body = body_in(request)
         if body is None:
             return
@@ -168,7 +170,7 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     if isinstance(body, tx.Transfer | tx.ForcedTransfer) and is_move(body, owner_of):
         target = table.accounts[body.target]
         return replace(act, kind="move", subject=target.owner, custodian=target.custodian)
-    # Other verbs send such transactions only to prepare what they ask for.
+    # Other verbs may send the same types of transaction as mere preparation, which is not notable.
     if receipt.type in RULINGS and verb in ("", "freeze", "unfreeze"):
         return act
     return None

@@ -1,9 +1,12 @@
-"""Condenses the table of settlements to the summary's totals by asset and by party, in linear time.
+"""Adds up a run's settlements, by asset and by party, for its summary.
 
-A *row* is one settlement. A ``Line`` of totals has *parts*: the value due, a *column* for each
-outcome (such as late or failed), and subtotals. ``late_anyway``, for example, is what is late in
-the run without faults too. An *order* is an authority's instruction, such as a freeze; a row
-*escapes* it if the row settles only because of the faults.
+Each row (``Movement``) of the ``SettlementTable`` is a payment, trade or other movement of value.
+A ``Line`` holds the totals of one asset or party in fields that are called *parts*: ``due`` for all
+rows, one part for each outcome (such as ``late``), and subtotals. For example, ``late_anyway`` is
+the value that is also late in the *baseline*, the same run without faults.
+
+An *order* is an authority's instruction, such as a freeze. A row *escapes* an order if the order
+stops it in the baseline, but it settles in the run with faults.
 """
 
 from __future__ import annotations
@@ -37,20 +40,20 @@ MAX_PARTIES: Final = 30
 
 
 class _Entry(msgspec.Struct, gc=False):
-    """What one row adds to the lines of one asset."""
+    """One row's contribution to the totals of one asset."""
 
     row: Movement
     value: int | None
     accounts: tuple[str, str]
-    """The accounts for which it counts as paid and as received."""
+    """The paying and the receiving account."""
     parts: tuple[Part, ...]
-    """``due``, the row's column, and the parts of that column to which it belongs."""
+    """The fields of ``Line`` to which the value is added."""
     harm: int = 0
-    """The part of ``value`` that doesn't count as late or failed anyway."""
+    """The share of ``value`` that is late or fails only because of the faults."""
 
 
 def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlements:
-    """The summary of a table. The lists of parties take the longest, and can be left out."""
+    """Returns a table's totals. The lists of parties take the longest, and can be left out."""
     is_compared = table.baseline_liquidity is not None
     due = [row for row in table.rows if row.outcome in COLUMN_OF]
     entries: dict[str, list[_Entry]] = defaultdict(list)
@@ -64,7 +67,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         if row.kind == "refund" and row.outcome == "late":
             row_parts += ("late_refunds",)
         for account in row.amounts:
-            parts = (*row_parts, *_attribution(row, account)) if is_compared else row_parts
+            parts = (*row_parts, *_baseline_parts(row, account)) if is_compared else row_parts
             harm = (other.harm or 0) if (other := row.comparisons.get(account)) else 0
             entry = _Entry(row, row.value(account), _sides(row, account), parts, harm)
             entries[row.asset].append(entry)
@@ -105,7 +108,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
 
 
 def escaped_rows(table: SettlementTable) -> Iterator[tuple[Movement, str, AuthorityOrder]]:
-    """Yield each settled row that an order stops in the run without faults, with that order."""
+    """Yield (row, account, order) for each row that escaped an authority's order."""
     for row in table.rows:
         for account, comparison in row.comparisons.items():
             if comparison.escaped:
@@ -113,6 +116,7 @@ def escaped_rows(table: SettlementTable) -> Iterator[tuple[Movement, str, Author
 
 
 def _escapes(table: SettlementTable) -> Iterator[Escape]:
+    """Total the escaped rows by asset and by the order's type and authority, largest first."""
     orders = defaultdict[tuple[str, AuthorityOrder], list[AuthorityOrder]](list)
     values = Counter[tuple[str, AuthorityOrder]]()
     buyers = defaultdict[tuple[str, AuthorityOrder], set[str]](set)
@@ -128,6 +132,7 @@ def _escapes(table: SettlementTable) -> Iterator[Escape]:
 
 
 def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
+    """Sum entries into a ``Line``. The ``_anyway`` parts exclude what only the faults caused."""
     values = defaultdict[str, list[int | None]](list)
     for entry in entries:
         for part in entry.parts:
@@ -145,8 +150,8 @@ def _sides(row: Movement, account: str) -> tuple[str, str]:
     return debtor or (creditor if row.kind == "mint" else ""), creditor or debtor
 
 
-def _attribution(row: Movement, account: str) -> Iterator[Part]:
-    """Yield the parts that compare a row with the run without faults."""
+def _baseline_parts(row: Movement, account: str) -> Iterator[Part]:
+    """Yield the subtotals to which a row belongs, given its outcome in the baseline."""
     other = row.comparisons.get(account)
     if other is None:
         if row.is_delayed:
@@ -160,8 +165,9 @@ def _attribution(row: Movement, account: str) -> Iterator[Part]:
 def _by_party(
     table: SettlementTable, entries: Mapping[str, Sequence[_Entry]], side: int
 ) -> Iterator[Line]:
-    """For each asset, yield the lines of the payers (side 0) or payees (side 1) that are worst hit,
-    followed by a line for the others. Unsold securities come before the payers."""
+    """For each asset, yield a line for each of the worst-hit payers (side 0) or payees (side 1),
+    and one line for all others. Securities that an auction left unsold have no payer, and get a
+    line of their own first."""
     for asset, group in entries.items():
         by_party: dict[str, list[_Entry]] = defaultdict(list)
         # Each party's value that was late or failed, that was only delayed, and the rest.
@@ -171,8 +177,8 @@ def _by_party(
             has_party = entry.row.kind != ("mint", "burn")[side]
             party = table.owner(entry.accounts[side]) if has_party else ""
             by_party[party].append(entry)
-            gravity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
-            ranks[party][gravity] += entry.value or 1
+            severity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
+            ranks[party][severity] += entry.value or 1
         if side == 0 and {entry.row.kind for entry in by_party.get("", ())} == {"auction"}:
             yield replace(_line(asset, "", by_party.pop("")), is_unsold=True)
         for party in nlargest(MAX_PARTIES, filter(None, ranks), key=ranks.__getitem__):
@@ -182,6 +188,7 @@ def _by_party(
 
 
 def _has_missed_close(table: SettlementTable) -> bool:
+    """Whether there are late rows, and all of them settled only after their day's closing time."""
     hours, late = table.clock.hours, [row for row in table.rows if row.outcome == "late"]
     if hours is None or not late:
         return False
@@ -191,8 +198,11 @@ def _has_missed_close(table: SettlementTable) -> bool:
 
 
 def _causes(table: SettlementTable) -> tuple[Cause, ...]:
-    """The causes of late and failed rows, or else of other effects, by their shares of the affected
-    value. Amounts in different assets can't be added, but these shares can."""
+    """The main causes of late and failed rows or, if there are none, of the faults' other effects.
+
+    Amounts in different assets can't be added. So a cause is ranked by its share of the affected
+    value in each asset, summed over the assets.
+    """
     rows = [
         (row, other.cause, other.harm or row.value(account) or other.value or 1)
         for row in table.rows
@@ -211,11 +221,11 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
 
 
-def usage(table: SettlementTable, further: Iterable[PartyDay] = ()) -> Iterator[Usage]:
-    """Yield the liquidity of each day, party and currency that had a net debit in either run,
-    or is among ``further``."""
+def usage(table: SettlementTable, extra_keys: Iterable[PartyDay] = ()) -> Iterator[Usage]:
+    """Yield the liquidity used, with and without faults, for each (day, party, currency) that had
+    a net debit in either run or is in ``extra_keys``."""
     actual, baseline = table.liquidity, table.baseline_liquidity
-    keys = {*actual, *(baseline or ()), *further}
+    keys = {*actual, *(baseline or ()), *extra_keys}
     for key in sorted(keys, key=lambda key: (key[0] or date.min, key[1:])):
         before = None if baseline is None else baseline.get(key, 0)
         yield Usage(
@@ -228,6 +238,7 @@ def usage(table: SettlementTable, further: Iterable[PartyDay] = ()) -> Iterator[
 
 
 def _largest_usage(table: SettlementTable) -> tuple[Usage, ...]:
+    """For each currency, the entries of ``usage`` that the faults raised the most."""
     by_currency: dict[str, list[Usage]] = defaultdict(list)
     for need in usage(table):
         by_currency[need.currency].append(need)

@@ -1,13 +1,12 @@
-"""Follows the blocks of honest nodes, and finds the branches among them.
+"""Builds the tree of all blocks that honest nodes executed, to find and describe forks.
 
-A header names its parent, so the blocks form a tree, and a node's last block (its *tip*) implies
-its whole chain. This also holds for a node that is down, or that skipped blocks with a snapshot.
-Two chains conflict if they have different blocks at one height. A branch is a chain that no other
-one extends.
+Each header names its parent, so a node's last block (its *tip*) implies its whole chain, even if
+the node skipped blocks by installing a snapshot. A *branch* is a chain that no other one extends,
+and the *split* is the first height with two different blocks.
 
-Results are measured on one branch, *the run's chain*. It begins with the block that was executed
-first, but that branch often dies, so ``follow_longest`` can replace it. The *split* is the first
-height with two blocks. The fault ``diverge`` makes a validator miscalculate a block.
+A run's results are measured on one branch, the *followed* one, whose blocks are in ``chain``. At
+first that is the branch whose blocks were executed first. It often dies out, so ``follow_longest``
+can switch to the longest one.
 """
 
 from __future__ import annotations
@@ -35,16 +34,18 @@ class BlockTree:
         self.chain: Final = AgreedChain() if chain is None else chain
         self.followed: Final = FollowedBranch()
         self.errors: Final[dict[Digest, Posting]] = {}
-        """The miscalculations of the fault ``diverge``, by the hash of their block."""
+        """Block hash -> the wrong balance change that the injected fault ``diverge`` put into
+        it."""
         self.is_sealed = False
-        """Whether the measured run is over, so that ``chain`` must not grow any more."""
+        """Set once measuring has ended; ``chain`` then stays as it is."""
         self.tips: Final[dict[NodeId, Header]] = {}
         self.former_tips: Final[list[tuple[NodeId, Header]]] = []
-        """The tips that a restart or a snapshot replaced with a block that is not their child."""
+        """Tips that a node abandoned by a restart or a snapshot; they may end a dead branch."""
         self.first_seen_us: Final[dict[Digest, int]] = {}
         """When each block was first executed or installed, in the order of the trace."""
         self._first_executors: Final[dict[Digest, NodeId]] = {}
         self._other_blocks: Final[dict[Digest, Block]] = {}
+        """The executed blocks that are not in ``chain``."""
         self._snapshots: Final[dict[Digest, Header]] = {}
         """The headers that came with a snapshot, and whose blocks no honest node has executed."""
 
@@ -59,16 +60,16 @@ class BlockTree:
                 self.chain.add(record.sequence, block)
             else:
                 self._other_blocks[hash_] = block
-        self._move(record, block.header)
+        self._set_tip(record, block.header)
 
     def on_installed(self, record: Installed) -> None:
         if record.header is not None and record.node in self.honest:
             if record.header_hash not in self.first_seen_us:
                 self._snapshots[record.header_hash] = record.header
             self.followed.take(record)
-            self._move(record, record.header)
+            self._set_tip(record, record.header)
 
-    def _move(self, record: Executed | Installed, header: Header) -> None:
+    def _set_tip(self, record: Executed | Installed, header: Header) -> None:
         self.first_seen_us.setdefault(record.header_hash, record.at_us)
         tip = self.tips.get(record.node)
         if tip is not None and tip.hash != header.parent:
@@ -94,12 +95,12 @@ class BlockTree:
         return True
 
     def _longest(self, split: Sequence) -> list[Block]:
-        """The blocks of the longest branch, from ``split`` on. Of equally long ones, it is the one
-        that most nodes hold, and then the first."""
+        """The blocks of the longest branch, from ``split`` on. Ties go to the branch that is the
+        tip of most nodes, and then to the one that was executed first."""
         holders = Counter(tip.hash for tip in self.tips.values())
         candidates = []
         for branch in self.branches(split):
-            # Blocks above a snapshot that no honest node executed can't be replayed from genesis.
+            # Stop at a gap: a block that is known only from a snapshot can't be replayed.
             blocks, height = [], split
             while block := self.block(height, branch.get(height, b"")):
                 blocks.append(block)
@@ -124,7 +125,8 @@ class BlockTree:
     def with_diverged_blocks(
         self, wrong: Mapping[Digest, Diverged], tips: Mapping[NodeId, Diverged]
     ) -> BlockTree:
-        """A copy of a tree without a fork, in which diverged validators hold their own blocks."""
+        """A copy of this fork-free tree with a branch for each validator that miscalculated.
+        ``wrong`` has the miscalculated blocks by hash, and ``tips`` each validator's last one."""
         tree = BlockTree(self.honest, self.chain)
         tree.first_seen_us.update(self.first_seen_us)
         tree.tips.update(self.tips)
@@ -139,7 +141,7 @@ class BlockTree:
         return tree
 
     def split_height(self) -> Sequence | None:
-        """The first height with two blocks; None without a fork, which is quick to tell."""
+        """The first height with two different blocks; None if there is no fork."""
         headers = [
             *self._snapshots.values(),
             *(block.header for block in self._other_blocks.values()),
@@ -156,17 +158,17 @@ class BlockTree:
         """The branches from the height ``split`` on, in the order in which they were executed."""
         tips = {tip.hash: tip for _, tip in (*self.tips.items(), *self.former_tips)}
         chains = [self.chain_to(tip, split) for tip in tips.values() if tip.height >= split]
-        # Longer chains come first, and take in the shorter ones. A chain that begins with a
-        # snapshot may fit several branches, so it waits until they are known.
+        # Merge each chain into the one branch that it agrees with, the longest chains first. Chains
+        # that begin at a snapshot come last, and are dropped if they fit several branches.
         chains.sort(key=lambda chain: (min(chain), -max(chain)))
         branches: list[Hashes] = []
         for chain in chains:
-            places = fitting(chain, branches)
-            if not places:
+            matches = fitting(chain, branches)
+            if not matches:
                 branches.append(chain)
-            elif len(places) == 1:
-                branches[places[0]].update(chain)
-        order = {hash_: place for place, hash_ in enumerate(self.first_seen_us)}
+            elif len(matches) == 1:
+                branches[matches[0]].update(chain)
+        order = {hash_: index for index, hash_ in enumerate(self.first_seen_us)}
         return sorted(
             branches, key=lambda branch: [order[branch[height]] for height in sorted(branch)]
         )

@@ -1,8 +1,9 @@
 """Finds the periods in which requests were late because a resource or a limit was exhausted.
 
-``tracker`` reports these periods as *saturated*: the network serves, but slowly. The reason is a
-queue (for a CPU, link or disk), full blocks, or full *windows*, which limit a client's open
-requests.
+The module ``tracker`` feeds in blocks, queue delays and late results, and reports these periods as
+*saturated*: the network serves, but slowly. Three reasons are tried, in this order: a long queue
+for a CPU, link or disk; full blocks; and full *windows*. A client's window is the number of
+requests that it may have open at once, so a full window holds its next requests back.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ QUEUES: Final = {
     "downlink": "downlink",
     "disk": "disk",
 }
+"""The name of a queue in the trace -> the resource that the user is told about."""
 DELAY_SHARE: Final = 4
 """A queue explains a request's latency if its delay is at least the latency divided by this."""
 
@@ -35,16 +37,17 @@ class Saturation:
         self.late_us: Final = late_us
         """The waiting time after which a request counts as late."""
         self.height = 0
-        """The last block that was accounted for."""
+        """The height of the last block that was recorded."""
         self._late: Final[list[tuple[int, int]]] = []
+        """The (start, end) intervals in which some request was late, in order."""
         self._delays: Final[list[Delayed]] = []
         self._blocks: Final[list[tuple[int, int]]] = []
         """(time, full blocks so far) for each block."""
         self._limits: Final[list[str]] = []
         """The parameter that limited each full block."""
         self._results: Final[list[tuple[int, int, bool, bool]]] = []
-        """For each late request: (time of its result, latency since sending, whether it mostly
-        waited to be sent, whether its client had a fault of its own)."""
+        """For each late request: (time of its result, latency since sending, whether its client
+        held it back for most of its wait, whether a fault hit that client in particular)."""
 
     def delayed(self, record: Delayed) -> None:
         if record.node:  # a blocked connection is no saturated resource
@@ -58,13 +61,14 @@ class Saturation:
         self._blocks.append((at_us, len(self._limits)))
 
     def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
-        """Records a late result: ``waited_us`` since it was due, ``latency_us`` since sending.
-        ``is_own`` says that a fault hit its client in particular meanwhile."""
+        """Records a late result, ``waited_us`` after its request was due and ``latency_us`` after
+        it was sent. ``is_own`` says that a fault hit this client in particular during the wait."""
         _add(self._late, at_us - waited_us + self.late_us, at_us)
         self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
 
     def late(self, now_us: int, open_us: int) -> Iterable[Period]:
-        """The periods in which a request was late; ``open_us`` is the oldest open one's age."""
+        """The periods in which a request was late. ``open_us`` is the age of the oldest request
+        that still has no result."""
         spans = [*self._late]
         if open_us > self.late_us:
             _add(spans, now_us - open_us + self.late_us, now_us)
@@ -77,8 +81,8 @@ class Saturation:
             bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
         ]
         latency_us = min(self.late_us, max((result[1] for result in results), default=self.late_us))
-        # Each of these flags holds if it is true of most late requests.
-        # A client's own fault fills its window and blocks the connections to it.
+        # Each of these flags holds if it is true of most late requests. A fault of the client
+        # itself fills its window and blocks its links, so then neither is blamed.
         is_own = 2 * sum(own_fault for *_, own_fault in results) > len(results)
         is_held_back = 2 * sum(held_back for _, _, held_back, _ in results) > len(results)
         # If requests, once sent, mostly wait for the block interval, no queue is holding them up.
@@ -87,6 +91,7 @@ class Saturation:
         queue = self.queue(from_us - self.late_us, until_us, latency_us, links=not is_own)
         if queue and not (is_held_back and is_prompt):
             return queue
+        # Blame the size of blocks if at least half of the period's blocks were full.
         first, last = (bisect_left(self._blocks, (at_us,)) for at_us in (from_us, until_us))
         if last - first > 1:
             limits = self._limits[self._blocks[first][1] : self._blocks[last - 1][1]]
@@ -97,7 +102,8 @@ class Saturation:
     def queue(
         self, from_us: int, until_us: int, latency_us: int, *, links: bool = True
     ) -> Reason | None:
-        """The slowest queue of a period and its node, if it explains ``latency_us``."""
+        """The queue with the longest delay in a period, as a reason. Returns None if that delay
+        is too short to explain ``latency_us``. With ``links=False``, link queues are ignored."""
         first = bisect_left(self._delays, from_us, key=lambda delay: delay.at_us)
         last = bisect_right(self._delays, until_us, key=lambda delay: delay.at_us)
         delays = (delay for delay in self._delays[first:last] if links or delay.queue != "link")

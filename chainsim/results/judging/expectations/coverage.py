@@ -1,7 +1,11 @@
-"""Words what a figure was measured on and what it leaves out, to be shown beside its expectation.
+"""Describes what a run's figure was measured on, so that a passed expectation doesn't mislead.
 
-For example, a limit on finality may have covered "120 transactions, but not 3 never sent or given
-up". An *obligation* is a settlement that is owed, such as a coupon, and not merely requested.
+A scenario can set limits on *figures*, such as the time to finality. Next to each verdict, the
+report prints a phrase from here, such as "120 transactions, but not 3 never sent or given up".
+``_FIGURES`` assigns each figure the function that writes its phrase, from the run's ``Facts``.
+
+An *obligation* is a settlement that is owed, such as a coupon, and not merely requested. Value
+*escapes* an authority's *order*, such as a freeze, if it settles only because of the faults.
 """
 
 from __future__ import annotations
@@ -35,7 +39,8 @@ def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
 
 
 def of_asset(asset: str, facts: Facts) -> str:
-    """The scope of a figure of money, and the assets that it leaves out for lack of a rate."""
+    """Describes what a money figure in ``asset`` covered. It leaves out the assets that have no
+    exchange rate to that one."""
     harm = facts.money.harm(asset)
     covered = f"{rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
     if others := [other for other in valued_assets(facts.money) if other != asset]:
@@ -44,7 +49,8 @@ def of_asset(asset: str, facts: Facts) -> str:
 
 
 def harm_left_out(name: str, asset: str, facts: Facts) -> str:
-    """The harm that the figure of money ``name`` in ``asset`` doesn't count; empty without any."""
+    """Describes the losses that the money figure ``name`` in ``asset`` omits, mainly those in other
+    assets. Returns "" if there are none."""
 
     def shown(amounts: dict[str, int]) -> str:
         others = (other for other in amounts if other != asset and amounts[other])
@@ -61,7 +67,7 @@ def harm_left_out(name: str, asset: str, facts: Facts) -> str:
 
 
 def of_obligations(_scenario: Scenario, facts: Facts) -> str:
-    """Words the number of obligations, and that of the other settlements that were due."""
+    """Describes how many obligations were covered, and how many other settlements were not."""
     owed = plural(sum(facts.obligations.counts.values()), "obligation")
     due = (row for row in facts.settlements if row.outcome not in _NEVER_DUE)
     others = sum(len(row.amounts) for row in due if not row.is_owed)
@@ -69,7 +75,7 @@ def of_obligations(_scenario: Scenario, facts: Facts) -> str:
 
 
 def other_breaches(facts: Facts) -> str:
-    """Words the number of late and failed settlements other than obligations; empty without any."""
+    """Describes how many settlements other than obligations were late or failed; "" if none."""
     counts = Counter[str]()
     for row in facts.settlements:
         if not row.is_owed and row.outcome in BREACHES:
@@ -100,6 +106,7 @@ def _finality(_scenario: Scenario, facts: Facts) -> str:
 
 
 def _service(scenario: Scenario, facts: Facts, *, is_in_hours: bool = True) -> str:
+    """Describes the time that a figure of service covers; with ``is_in_hours``, opening hours."""
     if facts.requests is None:
         return _whole_run(scenario, facts)
     service = facts.requests.service

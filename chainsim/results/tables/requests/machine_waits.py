@@ -3,10 +3,14 @@
 The statistics of finality leave these times out, so that a bank's own outage doesn't count against
 the validators.
 
-A request waits for its own client whenever that client is down. A request can also be *held*: not
-yet handed to its client, because it needs the result of an earlier planned step, or an absent
-client. It then waits for the machines that this step waits for, and for that client. The trace
-names only one such step and client, so a wait for any other is not found.
+A request waits for a machine in three cases:
+
+- Its own client is down.
+- It is *held* back until an earlier planned transaction (*step*) has a result, and that step is
+  itself waiting for a machine.
+- It is held back for another party's client (the *absent* one), and that client is down.
+
+The trace names only one awaited step and one absent client per request, so others are missed.
 
 Only downtime is left out. Time in which a client is cut off from the network still counts.
 """
@@ -33,7 +37,8 @@ class MachineWaits:
         absent: Mapping[int, NodeId],
         end_us: int,
     ) -> None:
-        """Each argument is the field of ``Requests`` with the same name."""
+        """``absent`` maps a step to the absent client that it waited for; the run ends at
+        ``end_us``."""
         self._steps: Final = {row.step: row for row in rows if not row.is_superseded}
         self._downtime: Final = downtime
         self._absent: Final = absent
@@ -42,9 +47,8 @@ class MachineWaits:
 
     def of(self, request: RequestRow) -> Spans:
         """The intervals in which ``request`` waited for a machine that was down."""
-        # Walk back through the steps that waited for each other, then compute forwards. This is a
-        # loop because a backlog can be too long for recursion. It stops at a repeated step, because
-        # steps that were sent again can name each other.
+        # Follow the chain of awaited steps backwards, then compute forwards. The chain can be too
+        # long for recursion, and resent steps can form a cycle.
         path: dict[Ticket, RequestRow] = {}
         row: RequestRow | None = request
         waits = _NONE
@@ -55,10 +59,10 @@ class MachineWaits:
             path[ticket] = row
             row = None if row.waited_for is None else self._steps.get(row.waited_for)
         for ticket, row in reversed(path.items()):
-            waits = self._known[ticket] = self._behind(row, waits) or _NONE
+            waits = self._known[ticket] = self._waits_of(row, waits) or _NONE
         return waits
 
-    def _behind(self, row: RequestRow, earlier: Spans) -> Spans:
+    def _waits_of(self, row: RequestRow, earlier: Spans) -> Spans:
         """The intervals of ``row``, given those of the step that it waited for."""
         ended_us = row.final_us or row.refused_us or self._end_us
         client_down = self._downtime.get(row.client, _NONE).between(row.due_us, ended_us)

@@ -1,12 +1,14 @@
-"""Finds the planned steps that used an investor's old account after a change of custodian.
+"""Finds the transactions that used an investor's old account after a change of custodian.
 
-A *verb* is a scenario's action of several transactions, such as a sale. The verb ``move`` opens
-accounts at a new custodian and transfers the investor's holdings there. It *overtakes* a deal that
-was planned before it but is executed after it, because a deal's accounts are fixed at its planned
-time. If the deal takes from the old account, the ledger refuses it. If it delivers there, a later
-step may miss the amount in the new account.
+A *verb* is a scenario's action, such as a sale, and its transactions are *steps*. The verb ``move``
+opens accounts at a new custodian, and transfers the investor's holdings there. A deal's accounts
+are fixed when it is planned. If it is delayed, a later move can *overtake* it, with two results:
 
-``root_causes`` uses this to blame the move for such failures. The receipts of one run suffice.
+- A sale takes bonds from the old account, which is empty by then, and is refused.
+- A purchase delivers bonds to the old account (a ``LateCredit``). A later step that expects them in
+  the new account is refused.
+
+The module ``root_causes`` uses this to blame the move for such failures.
 """
 
 from __future__ import annotations
@@ -36,11 +38,11 @@ class LateCredit(NamedTuple):
     amount: int
     move: Overtake
     transfer: RequestRow
-    """The step of the move that would have taken the amount along."""
+    """The move's transfer that would have included the amount, had it arrived in time."""
 
     @property
     def meant_for(self) -> Holding:
-        """The holding that the amount would have reached with the move."""
+        """The (new account, asset) in which the amount would then have ended up."""
         assert self.transfer.plan is not None
         assert self.transfer.plan.lane is not None
         return self.transfer.plan.lane.accounts[-1], self.asset
@@ -52,13 +54,14 @@ class Overtakes:
     def __init__(self, planned: Sequence[RequestRow]) -> None:
         self.credits: Final[list[LateCredit]] = []
         self.of_steps: Final[dict[int | None, Overtake]] = {}
-        """The overtaking move, by a step's position in the plan. It covers the steps that a move
-        left without funds or sent to an old account, and the move's own transfers that came before
-        such a step."""
+        """A step's position in the plan -> the move to blame. It has the steps that a move left
+        without funds, those that delivered to an old account, and the transfers that missed such a
+        delivery."""
         self._runs: Final = defaultdict[str, list[RequestRow]](list)
         """The steps of each execution of a verb."""
         self._transfers: Final = defaultdict[Holding, list[RequestRow]](list)
-        """By old holding: the transfers of moves that were executed, or found nothing to take."""
+        """Old holding -> the moves' transfers out of it, including those skipped as it was
+        empty."""
         for row in planned:
             if row.plan and row.plan.verb:
                 self._runs[row.plan.run_id].append(row)
@@ -73,24 +76,26 @@ class Overtakes:
             return
         deals = [row for row in planned if row.receipt and row.plan and not row.plan.is_move]
         for row in deals:
-            if row.plan and row.plan.verb:  # A coupon or a script names its accounts itself.
+            if row.plan and row.plan.verb:  # only verbs are expected to follow a move
                 self._note_credits(row)
         for row in deals:
             if shortfall := self._shortfall(row):
                 self._note_refusal(row, shortfall)
 
     def _note_credits(self, row: RequestRow) -> None:
+        """Record the amounts that a step delivered to accounts that a move had already emptied."""
         for (account, asset), amount in _changes(row).items():
             transfer = next(self._transfers_before(row, (account, asset)), None)
             if amount <= 0 or transfer is None:
                 continue
             move = self._overtake(transfer, row, account, is_credit=True)
             self.credits.append(LateCredit(row, asset, amount, move, transfer))
-            if move.deal:
+            if move.deal:  # set only if the deal was planned before the move
                 self.of_steps[row.step] = self.of_steps[transfer.step] = move
 
     def _note_refusal(self, row: RequestRow, shortfall: Need) -> None:
-        """Blame a move only for an amount that would have covered the shortfall."""
+        """Blame a move for a refused step, if the move took the lacking amount away, or left it
+        behind in an old account."""
         holding, missing = (shortfall.account, shortfall.asset), shortfall.amount
         for transfer in self._transfers_before(row, holding):
             if -_changes(transfer)[holding] >= missing:
@@ -101,7 +106,7 @@ class Overtakes:
             if not (is_earlier and credit.move.deal and credit.meant_for == holding):
                 continue
             transfers = self._transfers_before(row, (credit.move.account, credit.asset))
-            if next(transfers) is credit.transfer:  # or else a later move has fetched the amount
+            if next(transfers) is credit.transfer:  # no later move has fetched the amount
                 missing -= credit.amount
             if missing <= 0:
                 self.of_steps[row.step] = credit.move
@@ -115,7 +120,7 @@ class Overtakes:
         refusal = decode_refusal(receipt.detail) if receipt.code in UNFUNDED else None
         if not isinstance(refusal, details.Detail) or refusal.template != details.ONLY_FREE:
             return None
-        # The acceptance of a sale reserves the legs that its proposal states.
+        # A sale's amounts are stated in its first step, the proposal, and not in its acceptance.
         body = body_of(self._first_step(row).plan or plan)
         legs = body.legs() if body else ()
         needs = [Need(leg.source, leg.amount.asset, leg.amount.amount) for leg in legs]
@@ -125,7 +130,7 @@ class Overtakes:
         return None
 
     def _transfers_before(self, row: RequestRow, holding: Holding) -> Iterator[RequestRow]:
-        """Yield the transfers of an old holding that were over when the ledger executed a step."""
+        """Yield the moves' transfers out of ``holding`` that preceded ``row``, the latest first."""
         for transfer in reversed(self._transfers.get(holding, ())):
             if transfer.position and row.position:
                 is_earlier = transfer.position < row.position
@@ -140,6 +145,7 @@ class Overtakes:
     def _overtake(
         self, transfer: RequestRow, row: RequestRow, account: str, *, is_credit: bool = False
     ) -> Overtake:
+        """Describe the move of ``transfer`` as having overtaken the step ``row``."""
         assert transfer.plan is not None
         assert transfer.plan.verb is not None
         move, first = transfer.plan.verb.spec, self._first_step(row)

@@ -1,13 +1,13 @@
-"""Decides how much of its waiting counts against a verb that has no planned time.
+"""Decides which part of a request's wait is left out of its measured latency.
 
-A *verb* is a scenario's action, such as ``pay``. Verbs without ``at`` are all due at once and run
-one after the other, so the tenth would seem slow even on a healthy network. The time that *prompt*
-steps above a verb take is therefore no part of its wait. Any other time is a standstill, which
-counts for every step behind it.
+A *verb* is a scenario's action, such as ``pay``; it sends one or more requests (*steps*). Verbs
+without a planned time (``at``) are all due at the start, but run one after the other. If latency
+were measured from the due time, the tenth verb would seem slow even on a healthy network.
 
-A step can begin at the last result that the steps above it get before it is sent. It is prompt if
-its own result comes within a tolerance after that. So no time goes uncounted: a step that overtakes
-a stuck one, or is still behind it at the end of the run, has waited as long as that one.
+So the time that earlier steps normally take is excused. A step is *prompt* if its result comes
+within a tolerance after it could begin, and its duration is then excused for all later steps. A
+slow step excuses nothing. For example, if three steps take 1 s, 60 s and 1 s, the third one has
+waited 61 s: only the first step's second is left out.
 """
 
 from __future__ import annotations
@@ -24,12 +24,14 @@ from scenarios.verbs.spec import PlannedVerb
 
 
 class _Progress(NamedTuple):
-    """A moment at which a list of verbs could go on, and the prompt intervals before it."""
+    """A time at which a step ended, so that the next could begin."""
 
     at_us: int
     prompt: Spans
+    """The excused intervals up to that time."""
 
     def promptly_until(self, at_us: int) -> _Progress:
+        """Advance to ``at_us``, and excuse the time in between."""
         return _Progress(at_us, self.prompt | Spans([(self.at_us, at_us)]))
 
 
@@ -53,22 +55,23 @@ def set_starts(
     if all(verb.spec.at is not None and not verb.spec.admit for verb in verbs):
         return
     requests_by_verb = defaultdict[PlannedVerb | None, list[tuple[RequestRow, int]]](list)
-    further = (row for row in due if row.is_superseded or row.cleans_up is not None)
-    for row in sorted((*planned, *further), key=_offered_us):
+    # A verb also owns the requests that were replaced by a retry, or that clean up after it.
+    extra = (row for row in due if row.is_superseded or row.cleans_up is not None)
+    for row in sorted((*planned, *extra), key=_offered_us):
         if plan := steps.get(row.step if row.cleans_up is None else row.cleans_up):
             requests_by_verb[plan.verb].append((row, plan.at_us))
     progress_by_workload = defaultdict[int | None, list[_Progress]](lambda: [_Progress(0, Spans())])
     for verb, workload in verbs.items():
         results = progress_by_workload[workload]
-        turn = _followed(results, *requests_by_verb[verb][0])
+        verb_start = _followed(results, *requests_by_verb[verb][0])
         for row, planned_us in requests_by_verb[verb]:
             if verb.spec.at is None:
-                row.prompt = tuple(turn.prompt.between(row.due_us, NEVER_US))
+                row.prompt = tuple(verb_start.prompt.between(row.due_us, NEVER_US))
             if row.offered_us is None:
                 continue
             began = _followed(results, row, planned_us)
-            # A vote on the validator set waits for a candidate, or for the change before it. That
-            # wait delays no user, so it is prompt unless the network was out of service.
+            # A vote on the validator set waits for the new node to catch up, or for the previous
+            # change. That delays no user, so it is excused unless there was an outage.
             if row.type == "VALIDATOR_UPDATE" and not outages.within(began.at_us, row.offered_us):
                 began = began.promptly_until(row.offered_us)
                 row.prompt = tuple(began.prompt.between(row.due_us, NEVER_US))
@@ -78,14 +81,14 @@ def set_starts(
             if ended_us - began.at_us <= tolerance_us:
                 ended = began.promptly_until(ended_us)
             insort(results, ended, key=_TIME)
-            # No request is open while a new validator set takes effect, so an outage in that time
-            # counts for the next verb.
+            # Also excuse the time until a new validator set takes effect, unless it had an outage.
             if row.step in seated_us and not outages.within(ended_us, seated_us[row.step]):
                 insort(results, ended.promptly_until(seated_us[row.step]), key=_TIME)
 
 
 def _followed(results: Sequence[_Progress], row: RequestRow, planned_us: int) -> _Progress:
-    """The progress from which a request could be sent. Time before ``planned_us`` is prompt."""
+    """The point at which a request could begin: the last result before it was handed to its client,
+    but not before ``planned_us``. All time before ``planned_us`` is excused."""
     last = results[bisect_right(results, _offered_us(row), key=_TIME) - 1]
     return _Progress(max(last.at_us, planned_us), last.prompt | Spans([(0, planned_us)]))
 

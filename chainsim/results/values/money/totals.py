@@ -1,10 +1,16 @@
-"""The totals of the table of settlements, as the summary stores them. Amounts are minor units.
+"""The data classes in which a run's summary stores its totals of money, in minor units.
 
-A *row* of that table is one movement of value. A run can be *compared* with its *baseline*, the
-same run without faults; what also goes wrong there happens ``anyway``. A *hold-up* is value that
-waits because of the faults. An *order* is an authority's ruling, such as a freeze, and value
-*escapes* it if the faults let that value settle. The *home currency* is the one to which amounts
-are converted for adding up. A field that is ``UNSET`` is left out of the JSON.
+The totals are over *rows*: single movements of value, such as a payment, a trade or a coupon.
+
+- A run can be *compared* with its *baseline*, the same run without faults. A field that ends in
+  ``_anyway`` counts what also goes wrong in the baseline.
+- A *hold-up* is value that has settled by some time in the baseline, but not yet with the faults.
+- An *order* is an authority's instruction, such as a freeze. Value *escapes* an order if it is
+  blocked in the baseline, but settles with the faults.
+- Amounts are converted to the ledger's *home currency* for adding up, where a rate is known.
+
+A field that is ``UNSET`` is left out of the JSON. The docstrings in ``Settlements`` are also the
+manual of that JSON, which is why they list the fields of nested objects.
 """
 
 from __future__ import annotations
@@ -66,7 +72,7 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     asset: str
     """A currency, or a series that moves without cash."""
     party: str = ""
-    """Empty in a line for all parties, or for those that a list doesn't name."""
+    """Empty in the total of all parties, and in the line that sums up all unlisted parties."""
     due: Sum = Sum()
     on_time: Sum = Sum()
     late: Sum = Sum()
@@ -85,7 +91,7 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     extra: Sum = Sum()
     """The part of ``on_time`` and ``late`` that settles only with the faults."""
     is_unsold: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set in the line of the payers that has unsold securities, for which no party was to pay."""
+    """Set in the one line of ``Settlements.payers`` that counts unsold securities."""
     late_refunds: Sum | msgspec.UnsetType = msgspec.UNSET
     """The refunds in ``late``; set if there are any."""
 
@@ -99,9 +105,10 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
         return Sum() if part is msgspec.UNSET else cast(Sum, part)
 
     def caused(self, name: Literal[Breach, "delayed"]) -> Sum:
-        """A part, less what the run without faults is known to have too."""
+        """The failed, late or delayed total, less what also occurs in the baseline."""
         rest = self.part(name) - self.part(cast(Part, f"{name}_anyway"))
-        # A row may be shared only in part, which leaves a value without a count.
+        # If only part of a row's value also fails in the baseline, the counts cancel out but some
+        # value remains. Count that as one row.
         return Sum(rest.count or int(rest.value > 0), rest.value, rest.unknown)
 
 
@@ -132,7 +139,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_on_others: int = 0
     """The part of that value that is "harm on others" in docs/reference/figures.md."""
     extra_liquidity: int = 0
-    """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
+    """The parties' additional liquidity needs (see ``Usage``), summed, on the worst day."""
     still_open: int = 0
     """The value that the faults held up until the end of the run, and that was not yet past due."""
     at_least: bool = False
@@ -145,9 +152,10 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_late: int | msgspec.UnsetType = msgspec.UNSET
     """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
     value_escaped: int | msgspec.UnsetType = msgspec.UNSET
-    """The settled value that an order stops without the faults; unset up to release 0.10.0."""
+    """The value that escaped an order; unset up to release 0.10.0."""
     escaped_at_least: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if the plan made a step wait for the delayed order that then blocked it."""
+    """Set if ``value_escaped`` may be too low, because the simulator held a transaction back until
+    the delayed order had taken effect."""
 
     def figure(self, name: str) -> int:
         """The amount in the field with this name."""
@@ -161,7 +169,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class LongerWaits(msgspec.Struct, frozen=True):
-    """The value outside a hold-up's peak that waited far longer, and its longest wait."""
+    """Held-up value that was not part of the peak but waited far longer, and its longest wait."""
 
     value: int
     duration_us: int
@@ -240,8 +248,8 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     credit_at_least: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
     unblocked: TotalHarm | msgspec.UnsetType = msgspec.UNSET
-    """The figures by which settings are judged; set if an order rightly blocked a row, or one
-    escaped. Such rows are due, but count neither as unsettled or late, nor in the delay."""
+    """These figures without the rows that an order rightly blocked or that escaped one, except in
+    ``value_due``. Settings are compared by them. Set only if there are such rows."""
 
 
 class Valued(msgspec.Struct, frozen=True, kw_only=True):
@@ -346,7 +354,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def shown(self) -> Settlements:
-        """The summary for sentences and charts, which use the currency of the business."""
+        """These totals in the currency of the run's business, for sentences and charts."""
         if not self.unconverted:
             return self
         return msgspec.structs.replace(self, **msgspec.structs.asdict(self.unconverted))
@@ -382,12 +390,12 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def blocked(self) -> list[Setback]:
-        """The failures that are no harm, because an authority meant them."""
+        """The groups of rows that an order rightly blocked. They failed, but count as no harm."""
         return [setback for setback in self.setbacks or () if setback.is_rightly_blocked]
 
     def has_offsets(self, column: Breach) -> bool:
-        """Whether the faults hit rows of this column that are no net loss. The part that counts as
-        ``anyway`` then describes their business, and not those rows."""
+        """Whether the faults made rows fail (or be late) without a net loss, for example because
+        another buyer took the place of one. Such rows are counted under ``_anyway``."""
         offset = (setback for setback in self.setbacks or () if setback.is_offset)
         return any((setback.result in FAILURES) == (column == "failed") for setback in offset)
 
@@ -412,7 +420,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def has_harm_by_faults(self) -> bool:
-        """Whether anything failed or was late, other than what also does without the faults."""
+        """Whether anything failed or was late that does not also do so in the baseline."""
         return any(
             (line.failed, line.late) != (line.failed_anyway, line.late_anyway)
             for line in self.totals
@@ -439,5 +447,5 @@ def of_obligations(owed: Obligations) -> Settlements:
     for outcome, count in unlisted.items():  # the summary kept only so many totals
         if count > 0 and sums:
             add(next(iter(sums)), outcome, Sum(count, 0, count))
-    lines = (msgspec.structs.replace(Line(asset=asset), **own) for asset, own in sums.items())
+    lines = (msgspec.structs.replace(Line(asset=asset), **cols) for asset, cols in sums.items())
     return Settlements(source="obligations", totals=tuple(lines), details=owed)

@@ -1,13 +1,15 @@
-"""A faster ``Market``, whose plain payments need no transactions, blocks or receipts.
+"""A faster ``Market``, which settles simple payments without building transactions or blocks.
 
-A ``Market`` runs a scenario's *steps* (planned transactions) on a ledger without consensus, to
-estimate the cost of an outage. A payment is *plain* if only its cash, its deadline or a full queue
-can stop it (see ``plain_plan``). Its *position* is its index in the plan.
+A ``Market`` estimates an outage's cost by running a scenario's *steps* (planned transactions) on a
+ledger without consensus. Its *dispatcher* holds each step back until the earlier steps on which it
+depends have results. Its *pool* holds the requests that wait for a block.
 
-Payments keep the times that blocks would give them, but go straight to the rules of the ledger's
-payment queue. The ledger executes a block only if that has another transaction, or may settle or
-expire a trade. A payment also skips the *dispatcher*, which holds steps back until earlier ones
-have results, if it waits for no step and no step can come to wait for it.
+Most steps are *plain* payments: only a lack of cash, a deadline or a full queue can stop them. This
+subclass takes two shortcuts for them, neither of which changes any time or result:
+
+- They go straight to a copy of the ledger's payment queue. The ledger executes a real block only if
+  that block has another kind of transaction, or may settle or expire a trade.
+- A payment bypasses the dispatcher if it waits for no step, and no step will have to wait for it.
 """
 
 from __future__ import annotations
@@ -38,8 +40,8 @@ from nodes.ledger.values.codes import OK, Refused
 EXPIRED: Final = "EXPIRED"
 QUEUED: Final = "QUEUED"
 Fate = tuple[str, int | None]
-"""A payment's state, and when it ended. The state is ``OK`` once it has settled, ``EXPIRED``, the
-code of a refusal, ``QUEUED``, or empty while it is due and not yet executed."""
+"""A payment's (state, time at which it ended or None). The state is empty until it is executed,
+and then ``QUEUED``, ``OK`` (settled), ``EXPIRED`` or the code of a refusal."""
 
 
 class _Ticket(msgspec.Struct, gc=False):
@@ -54,7 +56,7 @@ class _Ticket(msgspec.Struct, gc=False):
 
 
 class FastMarket(Market):
-    """A market that reports on its payments in ``fates``, and leaves them out of its tables."""
+    """A market that records its plain payments in ``fates``, and not in its tables of results."""
 
     def __init__(
         self, setup: Simulation, pace: Pace, payments: Mapping[int, PlannedPayment]
@@ -67,13 +69,13 @@ class FastMarket(Market):
         self._timetable: Final = clock_of(setup.scenario).timetable
         self._answer_us: Final = setup.world.settings.answer_us
         self._unawaited: Final = _unawaited(self._steps, payments, self._answer_us)
-        """By position: the payment if no other step can come to wait for it, and else None."""
+        """For each step: its payment if no later step will have to wait for it; otherwise None."""
         self.fates: dict[int, Fate] = {}
-        """The due payments by position, except those that ended during ``advance``."""
+        """Step index -> the fate of each payment due so far. ``advance`` drops finished ones."""
         self._offered: PlannedPayment | None = None
         """The payment that the dispatcher is about to submit."""
         self._open_steps: Final[list[DispatchStep]] = []
-        """The steps other than payments that may be unfinished."""
+        """Steps other than payments that have fallen due, and may be unfinished."""
         self._starts_us = [NEVER_US]
         """The times at which the outage may stop serving a client, with a sentinel at the end."""
         self._midnight_us = 0
@@ -107,7 +109,7 @@ class FastMarket(Market):
         step = self._steps[self._due]
         if step.index not in self._payments:
             self._store()
-            if step.place:  # only a step with a place in the dispatcher's order is waited for
+            if step.place:  # a step without ``place`` has no dependencies for the dispatcher
                 self._open_steps.append(step)
         else:
             self.fates[step.index] = "", None
@@ -116,8 +118,8 @@ class FastMarket(Market):
         super()._on_due(until_us)
 
     def _pay_singly(self, until_us: int) -> bool:
-        """Execute the next payments, as long as each needs no dispatcher and has a block to itself;
-        return whether there was one. Most payments take only this loop."""
+        """Execute the next payments directly, for as long as each can bypass the dispatcher and is
+        alone in its block. Returns whether any was executed. Most payments take this path."""
         if self._pool:
             return False
         if self._waiting:
@@ -126,7 +128,7 @@ class FastMarket(Market):
         first = self._due
         events = len(self._events)
         leads_us: dict[str, int | None] = {}
-        # The service can change only at ``until_us``, or when the dispatcher sets an alarm.
+        # Conditions stay the same until ``until_us``, unless the dispatcher schedules an event.
         while (payment := self._unawaited[self._due]) and len(self._events) == events:
             due_us = payment.planned_us
             if due_us >= until_us:
@@ -180,10 +182,8 @@ class FastMarket(Market):
         return lead_us if is_prompt else None
 
     def _needs_one_attempt(self, payment: PlannedPayment, ahead: int) -> bool:
-        """Whether a payment, with ``ahead`` requests before it, will certainly not be sent again.
-
-        The dispatcher may retry it if the queue is full while another kind of step is unfinished.
-        """
+        """Whether the dispatcher would never retry a payment with ``ahead`` requests before it. It
+        retries only if the queue is full while a step other than a payment is unfinished."""
         return not self._open_steps or self._queue.has_room(payment.payer, ahead)
 
     def note(self, record: Note) -> None:
@@ -248,7 +248,7 @@ class FastMarket(Market):
                     self.fates[payment.step] = QUEUED, None
             except Refused as refusal:
                 self.fates[payment.step] = refusal.code, now_us
-        # End the block in the queue, unless the ledger will do so below.
+        # Do the queue's end-of-block work (expiry and netting), unless the ledger does it below.
         expired: Sequence[PlannedPayment] = ()
         if queue.waiting and not needs_ledger:
             expired, netted = queue.settle(time_us)
@@ -279,18 +279,17 @@ class FastMarket(Market):
         settled: Sequence[PlannedPayment],
         is_full: bool,
     ) -> None:
-        """Tell the dispatcher of a block's payments, and answer those that it has sent."""
+        """Give the dispatcher a block's results, and reply to the payments that it has sent."""
         codes = {}
         for ticket in dispatched:
             state, _ = self.fates[ticket.payment.step]
-            # A payment that entered the queue succeeded as a transaction, whatever came of it
-            # later.
+            # Entering the queue counts as a successful transaction, even if the payment expires.
             code = codes[ticket.digest] = OK if state in (QUEUED, EXPIRED) else state
             self._reply(ticket.sender, ticket.number, code, b"")
         while self._open_steps and self._open_steps[-1].state == "done":
             self._open_steps.pop()
         event = Netted(self.now_us, codes=codes, is_full=is_full)
-        # Only a step that can lack funds depends on when, and from which payment, cash arrives.
+        # Cash arrivals matter only to unfinished steps, which may be waiting for funds.
         if self._open_steps:
             free = self._queue.free
             for payment in settled:
@@ -311,7 +310,7 @@ class FastMarket(Market):
         self._midnight_us = start_us if self.now_us < start_us else start_us + length_us
 
     def _store(self) -> None:
-        """Bring the audit's books, the dispatcher and the ledger up to date with the payments."""
+        """Write the payments' effects back to the liquidity figures, dispatcher and ledger."""
         self._debits.book()
         self._dispatcher.set_balances(self._queue.free)
         self._queue.store()
@@ -320,10 +319,10 @@ class FastMarket(Market):
 def _unawaited(
     steps: Sequence[DispatchStep], payments: Mapping[int, PlannedPayment], answer_us: int
 ) -> list[PlannedPayment | None]:
-    """Find the payments for which no later step can come to wait.
+    """For each step, its payment if no later step will have to wait for it, and else None.
 
-    The list has an item for each position, and a final None. An item is the payment if all steps
-    that are due within ``answer_us`` after it are payments that may overlap it, and else None.
+    A payment is answered within ``answer_us``. So it qualifies if all steps due within that time
+    are payments that may run concurrently with it. The list ends with an extra None as a sentinel.
     """
     unawaited: list[PlannedPayment | None] = [None] * (len(steps) + 1)
     # The time of the nearest later step that would wait for earlier ones.

@@ -1,11 +1,14 @@
-"""Screens the runs of one market: estimates the cost of each outage without simulating consensus.
+"""Screening: estimates quickly what each outage of a stress test costs, without simulating
+consensus.
 
-A *market* is a scenario's business without its faults, and the runs differ only in their faults.
-Each run gives a *row* (``RunRow``) of the stress test. One market runs through the day without
-faults. At the start of each outage, the process forks, and the child follows that outage.
+The runs of a stress test share their business (the *market*), and differ only in their faults. Each
+gives one *row* (``RunRow``) of results. To avoid repeating work, one copy of the market runs
+through the day without faults. At each outage's start, the OS process forks, and the child
+simulates the rest of the day with that outage.
 
-An estimate is unreliable if the outage could *meet an order*: coincide with an authority's order,
-such as a freeze. Such a run is also called *racing*.
+If an outage coincides with an authority's order, such as a freeze, the outcome depends on whether
+the order or a payment gets through first. Screening can't tell, so the estimate is unreliable. The
+code calls such a run *racing*, or says that it *meets an order*.
 """
 
 from __future__ import annotations
@@ -49,24 +52,22 @@ Keep = Callable[[int, RunRow], None]
 """Receives the number and the row of a finished run."""
 
 MAX_KEPT: Final = 3
-"""The number of markets that stay in memory between the search for their worst starts and the
-screening of their rows."""
+"""The number of markets that ``Screenings`` keeps in memory."""
 MAX_REPLAYED: Final = 150
-"""Up to this many steps and accounts, running a market again costs less than forking the process.
-The limit is extrapolated from the scenario ``sovereign-week``, whose 71 steps take half as long as
-a fork."""
+"""A market with at most this many planned transactions and accounts is *small*: running it again
+costs less than a fork. (The 71 transactions of ``sovereign-week`` take half as long as a fork.)"""
 ROWS_PER_FORK: Final = 16
-"""The number of rows of such a small market that share a fork. An interruption loses them all."""
+"""The number of a small market's rows that one child process computes; Ctrl-C loses them all."""
 
 
 class Route(NamedTuple):
-    """A running market, on the fast or the ordinary path, with the functions that drive it."""
+    """One copy of the market, with the functions that drive it. See ``routes`` for its kinds."""
 
     name: ScreeningPath
     advance: Callable[[int], None]
     """Runs the market without faults up to a time."""
     estimate: Callable[[OutageSchedule], Money]
-    """Follows an outage from there, and returns its cost. This uses the market up."""
+    """Continues from there with an outage, and returns its cost. It can be called only once."""
     market: Market
 
 
@@ -85,8 +86,8 @@ class Screening:
                 self._pace = light_pace(self.setup, self.probe.health())
             except NotScreenable as refusal:
                 self._refusal = refusal
-                # The search for the worst starts still runs this market. It needs only the order
-                # of the business, which any fast network gives.
+                # The search for the worst time to start an outage still runs this market. It needs
+                # only the order of the transactions, so assume a network without delays.
                 links_us = dict.fromkeys(self.setup.clients, 1)
                 self._pace = Pace(at_us=0, interval_us=1, agreement_us=1, links_us=links_us)
 
@@ -118,8 +119,8 @@ class Screening:
     def screen(
         self, tasks: Tasks, forks: Forks[RunRow], keep: Keep, keep_racing: Keep | None = None
     ) -> None:
-        """Screen these runs. The estimate of one that could meet an order is unreliable, and goes
-        to ``keep_racing`` instead of ``keep``. Raises ``NotScreenable`` before the first."""
+        """Screen ``tasks``, and pass each row to ``keep``, or to ``keep_racing`` if the run is
+        racing. If the market can't be screened, raises ``NotScreenable`` before any row."""
         if obstacle := self.obstacle:
             raise obstacle
 
@@ -138,10 +139,10 @@ class Screening:
             for first in range(0, len(ordered), size):
                 batch = {index: tasks[index] for index in ordered[first : first + size]}
                 route.advance(_start_us(tasks[ordered[first]][0]))
-                # The probe caches its measurements of the network, which a child would lose.
+                # Compute these before forking, so that the probe's cache stays in this process.
                 schedules = {index: self.probe.schedule(tasks[index][0].faults) for index in batch}
                 forks.start(partial(self._rows, route, batch, schedules), keep_all)
-                if not system.can_fork():  # the outage has used up the market itself
+                if not system.can_fork():  # the outage ran on this process's copy of the market
                     route = next(self._routes)
                     gc.collect()
             forks.wait()
@@ -156,8 +157,8 @@ class Screening:
     def _rows(
         self, route: Route, batch: Tasks, schedules: Mapping[int, OutageSchedule]
     ) -> dict[int, tuple[RunRow, bool]]:
-        """The rows of a batch, each with whether it could meet an order. The market of ``route``
-        has advanced to the start of the first."""
+        """Computes (row, whether the run is racing) for each run of a batch. The market of
+        ``route`` must have advanced to the start of the first outage."""
         rows: dict[int, tuple[RunRow, bool]] = {}
         for index, (scenario, point) in batch.items():
             if rows:  # the previous outage has used up the market
@@ -180,8 +181,8 @@ def _start_us(scenario: Scenario) -> int:
 
 
 class Screenings:
-    """A cache of the latest ``Screening`` objects, so that a market's search for its worst starts
-    and its rows share their set-up."""
+    """A cache of the latest ``Screening`` objects. A stress test uses each market twice: to find
+    the worst times for an outage to start, and to screen its rows."""
 
     def __init__(self) -> None:
         self._kept: Final[dict[tuple[Point, int], Screening]] = {}
@@ -201,7 +202,7 @@ class Screenings:
 
 
 def screened(tasks: Tasks) -> dict[int, RunRow]:
-    """Screen runs on a worker of a cluster. A run that could meet an order gets no row."""
+    """Screen runs on a remote worker. A racing run gets no row."""
     rows: dict[int, RunRow] = {}
     first, _ = next(iter(tasks.values()))
     with closing(Screening(first)) as screening, Forks[RunRow](1, checkpoint) as forks:
@@ -212,8 +213,9 @@ def screened(tasks: Tasks) -> dict[int, RunRow]:
 def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
     """Yield an endless supply of new markets at time 0.
 
-    They take the fast path, which skips transactions and blocks, if all payments are simple enough
-    (``plain_payments``) and if that path reproduces the run without faults.
+    They are of the "fast" kind, which builds no transactions or blocks, if the market has only
+    simple payments. If that kind fails to reproduce the run without faults, they are ordinary
+    markets labelled "fallback".
     """
     name: ScreeningPath = "ordinary"
     if payments := plain_payments(setup.genesis, baseline.requests):
