@@ -3,7 +3,7 @@
 A *certificate* is a quorum (Q) of matching signed votes, which proves a step of the protocol to any
 reader. Distinct signers are counted, never messages: otherwise one Byzantine member could make a
 quorum by repeating itself. All functions are pure, so observers and evidence checks can use them
-too.
+too. The rule numbers refer to consensus/pbft/README.md.
 """
 
 from __future__ import annotations

@@ -2,10 +2,13 @@
 
     blocks …  full snapshot  blocks …  snapshot  blocks …  snapshot  …
 
-A snapshot is the state at a checkpoint, stored as a delta to the previous one. A boot starts from
-the last stable snapshot and executes the blocks after it. At a stable checkpoint the file is
-compacted to one full snapshot and a few blocks for lagging peers, but only once more has been
-appended than the last compaction wrote.
+A snapshot is the state at a checkpoint, stored as a delta to the previous one. The state consists
+of two trees: the ledger's entries, and the last replies to clients. A boot starts from the last
+stable snapshot and executes the blocks after it.
+
+At a stable checkpoint the file may be *compacted*: rewritten as one full snapshot and a few blocks
+for lagging peers. To keep that cheap, it is done only once the data appended since the last
+compaction is at least as large as what that compaction wrote.
 
 Blocks and snapshots share one file, so no record is durable before those that precede it. The
 validator's consensus votes are in another file, the *vote log*.
@@ -35,8 +38,8 @@ REWRITE_AFTER: Final = 512
 
 
 Backs = Callable[[Any], Place | None]
-"""Maps a record of the vote log to the (view, sequence, digest) that it lets the validator vote
-for, or to None."""
+"""Maps a record of the vote log to the (view, sequence, digest) of the vote that it *backs*, or to
+None. A validator must log such a record before it sends the vote."""
 
 
 class SnapshotRecord(msgspec.Struct, frozen=True, tag="snapshot"):
@@ -85,10 +88,10 @@ class StoreFile:
         self._rewrite_after: Final = rewrite_after
         self._last: Trees = opening
         """The trees of the last snapshot in the file: the base of the next delta."""
-        self._weight = 0
+        self._appended = 0
         """The number of records, entries and transactions written since the last compaction."""
-        self._whole = 0
-        """The number of records and entries in the base that the last compaction wrote."""
+        self._base_size = 0
+        """The number of records and entries up to the full snapshot of the last compaction."""
         self._recorded: frozenset[int] = frozenset()
         """The checkpoints, from the boot snapshot on, whose snapshots were already in the file."""
         self._stored_height = 0
@@ -98,7 +101,7 @@ class StoreFile:
 
     def block(self, block: Block) -> Effect:
         """Return the write that appends an executed block."""
-        self._weight += 1 + len(block.batch.requests)
+        self._appended += 1 + len(block.batch.requests)
         return Persist("blocks", block)
 
     def snapshot(
@@ -109,7 +112,7 @@ class StoreFile:
     ) -> Effect:
         """Return the write that appends a checkpoint's state; fetched states have a ``proof``."""
         record = self._record(snapshot, proof, epochs)
-        self._weight += 1 + len(record.entries) + len(record.replies)
+        self._appended += 1 + len(record.entries) + len(record.replies)
         return Persist("blocks", record)
 
     def _record(
@@ -143,14 +146,14 @@ class StoreFile:
         """Compact the file at a stable checkpoint if enough was written, retaining ``keep`` blocks
         up to it for lagging peers."""
         snapshot = snapshots.get(certified.sequence)
-        if snapshot is None or self._weight < max(self._rewrite_after, self._whole):
+        if snapshot is None or self._appended < max(self._rewrite_after, self._base_size):
             return []
         base = certified.sequence
         records: list[Any] = list(chain.between(base - keep + 1, base))
         first = self._record(snapshot, certified.proof, epochs, whole=True)
         records.append(first)
-        self._whole = len(records) + len(first.entries) + len(first.replies)
-        self._weight = 0
+        self._base_size = len(records) + len(first.entries) + len(first.replies)
+        self._appended = 0
         for block in chain.between(base + 1, chain.height):
             records.append(block)
             later = snapshots.get(block.header.height)
@@ -163,13 +166,13 @@ class StoreFile:
     def read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
         """Choose the snapshot and blocks to boot from, given the file and the vote log."""
         log = tuple(log)
-        backed = records
+        safe = records
         if self._backs is not None:
-            backed = records[: _count_safe_records(records, log, self._owner, self._backs)]
-        start = self._read(backed, log)
+            safe = records[: _count_safe_records(records, log, self._owner, self._backs)]
+        start = self._read(safe, log)
         self._stored_height = start.blocks[-1].header.height if start.blocks else 0
-        if len(backed) < len(records) and start.reset is None:
-            return msgspec.structs.replace(start, reset=Compact(tuple(backed), "blocks"))
+        if len(safe) < len(records) and start.reset is None:
+            return msgspec.structs.replace(start, reset=Compact(tuple(safe), "blocks"))
         return start
 
     def _read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
@@ -178,11 +181,11 @@ class StoreFile:
             r.state.sequence for r in records[max(index, 0) :] if isinstance(r, SnapshotRecord)
         )
         if certified is None:
-            return Start(None, None, (), [], _following(records, 0))
+            return Start(None, None, (), [], _blocks_after(records, 0))
         snapshot = self._fold(records[: index + 1])
         if snapshot is None:
             self._recorded = frozenset()
-            blocks = _following(records, 0)
+            blocks = _blocks_after(records, 0)
             return Start(None, None, (), [], blocks, Compact(tuple(blocks), "blocks"))
         self._last = snapshot.trees
         base = snapshot.header.height
@@ -191,12 +194,15 @@ class StoreFile:
             certified,
             epochs,
             _leading(records, snapshot.header),
-            _following(records[index:], base),
+            _blocks_after(records[index:], base),
         )
 
     def leaves_out(self, sequence: Sequence_) -> bool:
-        """Whether a snapshot that the boot has rebuilt must stay out of the file. That is so if
-        later blocks are stored already: a boot from the appended snapshot would not find them."""
+        """Whether a snapshot that was lost in a crash, and rebuilt at boot, must not be appended.
+
+        That is so if the file already has later blocks. The snapshot would come after them, and the
+        next boot would miss them, since it reads only the blocks that follow its snapshot.
+        """
         return sequence not in self._recorded and sequence < self._stored_height
 
     def replayed(self, snapshot: Snapshot) -> list[Effect]:
@@ -208,7 +214,8 @@ class StoreFile:
         return []
 
     def cut(self, records: Sequence[Any], first: Block) -> Effect:
-        """Return the write that removes a wrong block, and all later ``records``, at boot."""
+        """Return the write that truncates the file's ``records`` before the wrong block
+        ``first``."""
         earlier_records = tuple(records[: records.index(first)])
         self._recorded = frozenset(n for n in self._recorded if n < first.header.height)
         self._stored_height = first.header.height - 1
@@ -233,11 +240,12 @@ class StoreFile:
 def _count_safe_records(
     records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs
 ) -> int:
-    """Count the leading records that are safe to boot from. They end before the first block whose
-    certificate has a vote of ``owner`` that is missing from the vote log (PBFT rule 23).
+    """Count the leading records that are safe to boot from. They end before the first block that
+    ``owner`` voted for, but whose backing record is missing from the vote log (PBFT rule 23).
 
-    A torn write may keep a block but lose its prepared certificate. No message had left by then, so
-    dropping the block is safe; without the certificate, a view change could not preserve it.
+    A crash may keep a block but lose the prepared certificate in the vote log. The validator could
+    then not defend that block in a view change. Dropping the block is safe, because messages are
+    sent only after the writes are durable, so the vote never left.
     """
     stable = max((r.certified.sequence for r in log if isinstance(r, StableRecord)), default=0)
     views: dict[tuple[Sequence_, bytes], View] = {}
@@ -273,7 +281,7 @@ def _last_stable(
     return -1, None, ()
 
 
-def _following(records: Sequence[Any], base: int) -> list[Block]:
+def _blocks_after(records: Sequence[Any], base: int) -> list[Block]:
     """The consecutive blocks that follow height ``base``."""
     blocks: list[Block] = []
     for record in records:

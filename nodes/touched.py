@@ -17,14 +17,14 @@ import msgspec
 LOST: Final = "messages lost"
 HELD: Final = "messages held"
 WITHHELD: Final = "steps held back"
-"""Label for planned steps that a client did not try to send, because it was cut off."""
+"""Label for planned transactions that a client did not try to send, because it was cut off."""
 DELAYED: Final = "messages delayed"
 COPIED: Final = "messages copied"
 DAMAGED: Final = "messages damaged"
 BROKEN: Final = "connections reset or refused"
 STOPPED: Final = "processes stopped"
 STARTED: Final = "processes started"
-ASKED: Final = "validators asked"
+ASKED: Final = "validators asked"  # to start a view change
 SLOWED: Final = "tasks slowed"
 SLOW_FSYNCS: Final = "fsyncs slowed"
 LOST_WRITES: Final = "writes lost"
@@ -40,19 +40,20 @@ SEATS: Final = "changes of the committee"
 LICENCES: Final = "licences revoked"
 
 Act = Literal["conflicting", "changed", "added", "withheld", "ignored"]
-"""A way in which a Byzantine validator's messages differ from those of the wrapped honest one. Each
-is counted once for each receiver.
+"""A way in which a Byzantine validator misbehaves. Each act is counted once for each receiver.
 
-``conflicting`` is a proposal or vote signed with a key that has already signed another batch for
-the same step of the protocol; it counts for the key's owner. ``changed`` is a message that the
-behaviour altered, ``added`` one that it invented, and ``withheld`` one that it dropped or delayed.
-``ignored`` is a request that a leader, an entry node or a coalition with a goal dropped on
-arrival."""
+A Byzantine validator is an honest one inside a wrapper, its *behaviour*, which edits its messages.
+
+- ``conflicting``: a key signed a second, different batch for the same proposal or vote. The act
+  counts for the key's owner.
+- ``changed``, ``added``: the behaviour altered a message, or invented one.
+- ``withheld``: the behaviour dropped or delayed a message.
+- ``ignored``: the validator dropped a client's request on arrival."""
 
 
 class Deeds(msgspec.Struct):
-    """The acts of one validator in one period of a Byzantine fault. An act counts once the
-    behaviour emits its message, even if a crash or a later fault keeps that from leaving."""
+    """The acts of one validator in one period of a Byzantine fault. An act counts as soon as the
+    behaviour emits the message, even if a crash or another fault then keeps it from being sent."""
 
     node: str
     attacked: bool = False
@@ -63,6 +64,7 @@ class Deeds(msgspec.Struct):
     first_us: int | None = None
     last_us: int | None = None
     began_as_leader: bool = False
+    """Whether the validator was the leader at its first counted act."""
     has_led: bool = False
     no_attack: str = ""
     """Why it did not attack; empty if it did."""
@@ -79,12 +81,12 @@ class Deeds(msgspec.Struct):
         self.last_us = max(self.last_us or 0, at_us)
 
     def merge(self, later: Deeds) -> None:
-        """Add the deeds that a real process has reported."""
+        """Add a later report on the same validator, from a node that runs as an OS process."""
         self.has_led = self.has_led or later.has_led
         for act, count in later.counts.items():
             add = partial(self.add, act, is_attack=later.attacked, leads=later.began_as_leader)
             add(later.first_us or 0, count)
-            add(later.last_us or 0, 0)  # this only moves the end
+            add(later.last_us or 0, 0)  # a count of 0 only updates ``last_us``
 
 
 class Touched:

@@ -1,7 +1,8 @@
 """``Run``, the result of a single run, and ``Outcome``, the base class of the API's results.
 
-A result shows itself as text in a terminal, and as HTML in Jupyter. A run with a *schedule* played
-a fixed list of events to the protocol alone, so it has no ledger, and its tables are empty.
+A result shows itself as text in a terminal, and as HTML in Jupyter. Some runs test the consensus
+protocol alone, by playing a fixed list of events (a *schedule*) to it. They have no ledger and no
+clients, so their tables are empty.
 """
 
 from __future__ import annotations
@@ -131,8 +132,8 @@ class Run(Outcome):
 
         return RunChain(self._files, self.summary, owner=self)
 
-    def _noted(self, table: Table) -> Table:
-        """Add to a table of the ledger or its clients the reason why it is empty, if any."""
+    def _with_note(self, table: Table) -> Table:
+        """Return ``table``, with a note on why it is empty if the run had no ledger."""
         if self.summary.schedule:
             table.note = NO_LEDGER
         return table
@@ -143,49 +144,49 @@ class Run(Outcome):
         is the timestamp of the block, not the time of the client's reply, and ``body`` is the whole
         transaction as JSON.
         """
-        return self._noted(self._ledger.transactions())
+        return self._with_note(self._ledger.transactions())
 
     @cached_property
     def postings(self) -> Table:
         """Every change of a balance, in the order of the chain."""
-        return self._noted(self._ledger.postings())
+        return self._with_note(self._ledger.postings())
 
     @cached_property
     def balances(self) -> Table:
         """The final balances other than zero."""
-        return self._noted(self._ledger.balances())
+        return self._with_note(self._ledger.balances())
 
     @cached_property
     def settlements(self) -> Table:
         """Every planned, owed or executed movement of value, with its legs and its outcome."""
-        return self._noted(self._ledger.settlements())
+        return self._with_note(self._ledger.settlements())
 
     @cached_property
     def liquidity(self) -> Table:
         """Each party's largest net debit of each day and currency, with the faults and without
         them.
         """
-        return self._noted(self._ledger.liquidity())
+        return self._with_note(self._ledger.liquidity())
 
     @cached_property
     def credit(self) -> Table:
         """Each bank's credit line, peak use and overnight debt of each day."""
-        return self._noted(self._ledger.credit())
+        return self._with_note(self._ledger.credit())
 
     @cached_property
     def obligations(self) -> Table:
         """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
-        return self._noted(self._ledger.obligations())
+        return self._with_note(self._ledger.obligations())
 
     @cached_property
     def requests(self) -> Table:
         """Every planned transaction, sent or not, with its times and its wait by cause."""
-        return self._noted(self._ledger.table("requests"))
+        return self._with_note(self._ledger.table("requests"))
 
     @cached_property
     def service(self) -> Table:
         """The periods of the network's availability, each with its state and cause."""
-        return self._noted(self._ledger.table("service"))
+        return self._with_note(self._ledger.table("service"))
 
     @cached_property
     def figures(self) -> Table:
@@ -208,7 +209,7 @@ class Run(Outcome):
     @cached_property
     def log(self) -> Table:
         """The rows of the payment log that the run replayed, with their outcomes; else empty."""
-        return self._noted(self._ledger.log())
+        return self._with_note(self._ledger.log())
 
     @cached_property
     def outages(self) -> Table:
@@ -230,7 +231,7 @@ class Run(Outcome):
                 for outage in summary.service.outages()
             ),
         )
-        return self._noted(table)
+        return self._with_note(table)
 
     @cached_property
     def checks(self) -> Table:
@@ -263,7 +264,7 @@ class Run(Outcome):
         return UNICODE.of(outcome_of(self.summary).tone)
 
     def _lead(self) -> str:
-        """The story of the fork, if the ledger forked."""
+        """A description of the fork, if the ledger forked."""
         from chainsim.report.terminal.fork import fork_text
         from chainsim.report.wording.story.facts import fork_account
 

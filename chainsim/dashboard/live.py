@@ -78,7 +78,7 @@ class Watcher:
     async def run(self) -> None:
         with trio.open_signal_receiver(*SIGNALS) as signals:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._keys)
+                nursery.start_soon(self._read_keys)
                 nursery.start_soon(self._signals, signals)
                 await self._play()
                 nursery.cancel_scope.cancel()
@@ -87,7 +87,7 @@ class Watcher:
         """Alternates between drawing a frame and advancing the run, until the user quits."""
         app = self._app
         app.player.start()
-        # The first frame has no predecessor, so a huge cost stands in for that one's.
+        # The start value is huge, so that `min` below picks the cost of the first frame.
         next_frame_ns, last_cost_ns = 0, 1 << 62
         while not app.leaving:
             now_ns = wall_clock.now_ns()
@@ -122,14 +122,14 @@ class Watcher:
             frame = self._app.frame(width, height)
             self._terminal.write(self._screen.update(width, height, frame))
         except OSError:
-            self._gone()
+            self._on_terminal_closed()
 
-    def _gone(self) -> None:
+    def _on_terminal_closed(self) -> None:
         """Quits because the terminal was closed."""
         self._app.gone = True
         self._app.leaving = True
 
-    async def _keys(self) -> None:
+    async def _read_keys(self) -> None:
         reader = KeyReader()
         while True:
             keys: list[str] = []
@@ -143,7 +143,7 @@ class Watcher:
             if not keys:
                 data = self._terminal.read()
                 if not data:
-                    self._gone()
+                    self._on_terminal_closed()
                 keys = reader.feed(data)
             for key in keys:
                 if key == "ctrl-z":
@@ -159,7 +159,7 @@ class Watcher:
     async def _signals(self, signals: AsyncIterator[int]) -> None:
         async for number in signals:
             if number in HANG_UP:
-                self._gone()
+                self._on_terminal_closed()
             elif number in QUIT_SIGNALS:
                 self._app.leaving = True
             elif number in SUSPEND:
@@ -173,7 +173,7 @@ class Watcher:
         try:
             self._terminal.leave()
         except OSError:
-            self._gone()  # don't stop: no shell is left to resume the process
+            self._on_terminal_closed()  # don't stop: no shell is left to resume the process
             return
         suspend_group()
         self._resume()
@@ -184,7 +184,7 @@ class Watcher:
             self._terminal.leave()
             self._terminal.enter()
         except OSError:
-            self._gone()
+            self._on_terminal_closed()
             return
         self._screen.forget()
         self._app.player.start()

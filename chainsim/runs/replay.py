@@ -110,9 +110,11 @@ class Recorded(msgspec.Struct, frozen=True):
     def probed_loads(
         self, _scenario: Scenario, _requests: object, loads: Sequence[ServedLoad]
     ) -> Sequence[ServedLoad]:
-        """The load-test results for a replay: its own ``loads``, or the recorded ones if their
-        verdict came from an extra, longer simulation. A replay doesn't repeat that simulation, but
-        an expectation on the served rate depends on it."""
+        """Chooses the load-test results of a replay; a callback for ``revise_loads``.
+
+        A load test may get its verdict from an extra, longer simulation (a *probe*), which a replay
+        doesn't repeat. Then the recorded results are used, and otherwise the replay's ``loads``.
+        """
         recorded = self.load.steady if self.load else ()
         return recorded if any(load.probed_us for load in recorded) else loads
 
@@ -167,7 +169,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def comparable(self) -> bool:
         """Whether the run folder has a trace or a complete summary to compare with."""
-        return self.compared is not None or self._complete is not None
+        return self.compared is not None or self._complete_recording is not None
 
     @property
     def equal(self) -> bool:
@@ -176,7 +178,8 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def _repeats(self) -> bool:
-        complete = self._complete
+        """Whether the replay matches the recorded trace and digest."""
+        complete = self._complete_recording
         return self.difference is None and (
             complete is None or complete.digest == self.summary.digest
         )
@@ -187,7 +190,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
         return "" if self.recorded is None else self.recorded.by_another
 
     @property
-    def _complete(self) -> Recorded | None:
+    def _complete_recording(self) -> Recorded | None:
         """The recorded summary, unless the recorded run was interrupted."""
         recorded = self.recorded
         return None if recorded is None or recorded.ended == "interrupted" else recorded
@@ -203,7 +206,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     def _comparison_text(self) -> str:
         milestones = "" if self.compared is None else f"{self.compared:,} milestones, "
         if self.equal:
-            if self._complete is None:
+            if self._complete_recording is None:
                 text = f"equal as far as it was recorded: {milestones}then it was cut short"
             else:
                 text = f"equal: {milestones}digest {self.summary.digest}"
@@ -219,8 +222,8 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
             lines.append(self.by_another)
         if self.difference is not None:
             lines.append(f"first at {self.difference}")
-        elif self._complete is not None:
-            lines.append(f"recorded digest: {self._complete.digest}")
+        elif self._complete_recording is not None:
+            lines.append(f"recorded digest: {self._complete_recording.digest}")
             lines.append(f"replayed digest: {self.summary.digest}")
         return "\n".join(lines)
 
@@ -333,7 +336,8 @@ def _run_until(
     """Runs a simulation up to ``cut_us``, where the recorded run was interrupted."""
     with gc_disabled():
         simulation.run_before(cut_us + 1, progress)
-    # A run that had stopped early was interrupted in the extra time for its checks.
+    # If the run could have stopped by now, the interruption came only while its checks were being
+    # concluded, so conclude them too.
     return simulation.conclude() if simulation.may_stop() else simulation.finish("interrupted")
 
 
@@ -352,6 +356,7 @@ def _with_results_compared(
     if damage or not path.exists():  # a run that crashed has no chain
         return msgspec.structs.replace(replayed, damage=damage, lacks_chain=not path.exists())
 
+    # Compare the blocks up to this height; None means all of them.
     last_height = None if recorded is None or is_complete else recorded.height
     if summary.fork and not (is_complete and legacy_of(recorded).stores_longest_branch):
         # The folder may have another branch than the replay, so only the common part counts.
@@ -374,7 +379,8 @@ def _verdict_difference(recorded: Recorded, summary: RunSummary) -> str:
     """Names a check whose recorded verdict is not the replay's; empty if there is none."""
     stored = {check.name: (check.ok, check.judged) for check in recorded.checks}
     replayed = {check.name: (check.ok, check.judged) for check in summary.checks}
-    # Another release may have other built-in checks, but the user's are those of the scenario.
+    # Another release may have other built-in checks, so then compare only the user's own checks,
+    # whose names contain a colon.
     built_in = [] if recorded.by_another else [check.name for check in RANKS]
     for name in (*built_in, *(name for name in stored | replayed if ":" in name)):
         if stored.get(name) != replayed.get(name):
@@ -391,6 +397,7 @@ def comparison_with(
 ) -> Comparison | None:
     """Subscribes a ``Comparison`` with the folder's trace to ``recorder``; None without a trace."""
     trace = folder / run_folder.TRACE
+    # Some earlier releases included an external protocol's debugging notes in the digest.
     if recorded and legacy_of(recorded).hashes_notes and command_of(recorded.protocol):
         recorder.hashes_notes = not trace.exists() or any(map(_is_note, milestones(trace)))
     if not trace.exists():

@@ -1,4 +1,4 @@
-"""Spreads the requests of a replica that catches up over the other members (rule 22).
+"""Spreads the requests of a lagging replica over the other members (pbft/README.md, rule 22).
 
 A *source* is a member that is asked for data, and a *path* names one piece of a state or one block.
 A distant source needs many open requests to fill its link, and a narrow link only a few. As in TCP
@@ -19,7 +19,8 @@ from consensus.types import NodeId, Sequence
 FIRST_DEPTH: Final = 4
 """The number of requests that may be pending at a member that has not answered yet."""
 SILENT_INTERVALS: Final = 4
-"""The status intervals for which a source is avoided after it has left a request unanswered."""
+"""A source that leaves a request unanswered is avoided for this many status intervals. A status
+interval is the period of the replica's timer for STATUS messages."""
 
 
 class Sources:
@@ -38,12 +39,14 @@ class Sources:
         self._silent: Final[dict[NodeId, int]] = {}
         """Members that have sent nothing since a request was overdue, and when that was."""
         self._paces: Final[dict[NodeId, tuple[int, int]]] = {}
-        """For each member, the requests that may be open and its shortest response time."""
+        """Member -> (its depth, its shortest response time)."""
         self.quiet = 0
         """The number of timer expiries since the last valid answer or change of target."""
-        self._answered_us = self._heard_us = 0
-        """The send time of the newest answered request, and the arrival time of the last answer."""
-        self._turn = 0
+        self._answered_us = 0
+        """The send time of the newest request that has been answered."""
+        self._heard_us = 0
+        """The arrival time of the last answer."""
+        self._turn = 0  # for choosing among the members round-robin
 
     @property
     def able(self) -> list[NodeId]:
@@ -76,6 +79,7 @@ class Sources:
         self.core.send(source, message)
 
     def _depth(self, source: NodeId) -> int:
+        """The number of requests that may be pending at ``source``."""
         return min(self.core.limits.pieces_per_source, self._paces.get(source, (FIRST_DEPTH,))[0])
 
     def answered(self, path: str, source: NodeId) -> None:
@@ -86,6 +90,7 @@ class Sources:
             return
         took_us = self.core.now_us - asked_us
         fastest_us = min(took_us, self._paces.get(source, (0, took_us))[1])
+        # An answer that is clearly slower than the fastest one has waited in a queue.
         has_queued = took_us > fastest_us + self.core.parameters.status_interval_us // 4
         self._paces[source] = max(1, self._depth(source) + (-1 if has_queued else 1)), fastest_us
         self._silent.pop(source, None)

@@ -1,7 +1,8 @@
 """QBFT's ``Declaration``: its messages, terminology and proposer rule.
 
 Faults, checks and reports read the declaration instead of importing QBFT. They use PBFT's field
-names, so ``view`` is QBFT's round, and ``sequence`` the height of the block.
+names, so ``view`` is QBFT's round, and ``sequence`` the height of the block. The rule numbers refer
+to this package's README.md.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ def _all_members(committee: Committee, _view: View) -> tuple[NodeId, ...]:
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Return the decision or later-round proposal behind the milestone ``event``, for forensics."""
+    """Return the signed evidence for a step that a replica has just reported, so that forensics can
+    log it: the certificate of a commit, or a proposal accepted after round 0. Otherwise None."""
     agreement = replica.core.agreement
     if event == "committed":
         return agreement.decisions.get(sequence)
@@ -47,7 +49,8 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
 
 
 def _prepared(change: RoundChange) -> Shown:
-    """The decided height and the prepared (height, round), if any, of a ROUND-CHANGE (rule 8)."""
+    """Return what a ROUND-CHANGE says of its sender (rule 8): the last height that it decided, and
+    a tuple with the (height, round) that it has prepared, if any."""
     view = change.prepared_view
     return change.sequence - 1, () if view is None else ((change.sequence, view),)
 

@@ -1,8 +1,12 @@
 """Rebuilds a QBFT replica's height and round after a restart (rules 12 and 13).
 
 The *vote log* is the file in which a replica records proposals, prepared blocks and round changes
-before it sends the messages that depend on them. Each message that it may have signed is shown to
-the sign guard (``guard.allows``), which from then on refuses to sign a conflicting one.
+before it sends the messages that depend on them. After a crash, it must not contradict a message
+that it may have sent. So recovery passes each such message to the *sign guard* (``guard.allows``),
+which remembers it and from then on refuses to sign a conflicting one.
+
+QBFT's height and round are called ``sequence`` and ``view`` in the messages, and the rule numbers
+refer to this package's README.md.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ class Recovery(recovery.Recovery):
         """The heights in the log. A replica that lost blocks may have logged them out of order."""
 
     def read(self, record: Any) -> None:
+        """Apply one record of the vote log."""
         core = self.core
         match record:
             case DecidedRecord(sequence):
@@ -65,6 +70,7 @@ class Recovery(recovery.Recovery):
         core.guard.allows(kind(core.chain, what.epoch, core.id, *place))
 
     def restore(self, event: Boot) -> None:
+        """Restore the last proposer, the certificates and the block timer from the stored chain."""
         core = self.core
         if event.base is not None:
             core.last = event.base.state.proposer or ""
@@ -75,7 +81,8 @@ class Recovery(recovery.Recovery):
                 core.agreement.decisions[block.sequence] = block.certificate
         if event.blocks:
             core.schedule.follow(event.blocks[-1].batch.time_us)
-        else:  # a state has no block time; genesis has the time 0, and is never ahead
+        else:
+            # A snapshot has no block time. Genesis has time 0, or earlier if the clock is behind.
             core.schedule.follow(min(0, core.clock_us) if event.base is None else None)
         core.agreement.restored = self._heights.get(max(self._heights, default=0))
         core.agreement.begin_height()

@@ -19,8 +19,11 @@ from scenarios.support.short_lists import listed
 
 
 def warn_of_unused_defaults(table: Table, options: Reading) -> None:
-    """Warn of each default that a column overrides in all rows. Its header may have another
-    meaning, as "Source" does if it names a payment's channel and not its payer."""
+    """Warn of each default that no row uses, because a column supplies that field in all rows.
+
+    The column may have been misunderstood. For example, "Source" is read as the payer, but may name
+    the payment's channel.
+    """
     for key, default in options.defaults.items():
         if key not in table.headers:
             continue
@@ -39,7 +42,7 @@ def warn_of_unused_defaults(table: Table, options: Reading) -> None:
 
 
 def apply_nil_names(records: Iterable[Record], options: Reading) -> None:
-    """Read the amounts that the option ``names`` translates to "nil" as that word."""
+    """Replace each amount that the option ``names`` maps to "nil", such as "N/A", by "nil"."""
     texts = {text for text, name in options.names.items() if name in NIL}
     if not texts:
         return
@@ -50,8 +53,8 @@ def apply_nil_names(records: Iterable[Record], options: Reading) -> None:
 
 
 def question_missing_balances(table: Table, options: Reading) -> None:
-    """Raises ``OptionNeeded`` for balances such as "N/A". Leaving their rows out, which is the
-    advice for other unreadable cells, would lose the holders too."""
+    """Raises ``OptionNeeded`` for balances such as "N/A", and advises mapping them to "nil". The
+    usual advice for an unreadable cell is to skip its row, but that would drop the holder too."""
     if options.unreadable:
         return
     cells = [cell for cell in table.column("amount") if _is_missing(cell.text)]

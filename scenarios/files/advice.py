@@ -1,8 +1,10 @@
-"""Words the advice to set a data file's option, so that the scenario is valid once it is pasted.
+"""Builds the hint at the end of an error about a data file, which says what option to set.
 
-An error about a file may end in ``, add ignore = ["Notes"] beside the file``. TOML allows each key
-only once. Advice on a list or table therefore repeats the entries that the scenario has already,
-and those that an earlier message about the file advises.
+An example is ``, add ignore = ["Notes"] beside the file``. The user must be able to paste the hint
+into the scenario, and TOML allows each key only once. So if the scenario already has ``ignore =
+["Id"]``, or an earlier error advised that, the hint is to replace it with ``["Id", "Notes"]``.
+
+A *setting* is the options that would fix one error, such as ``{"ignore": ["Notes"]}``.
 """
 
 from __future__ import annotations
@@ -17,26 +19,27 @@ from scenarios.syntax.toml_writer import inline
 
 
 class Advice(msgspec.Struct):
-    """The advice on the options of one file."""
+    """Writes the hints for one data file, and remembers them so that they agree with each other."""
 
     given: dict[str, Any] = {}
     """The options that the scenario states."""
     advised: dict[str, Any] = {}
-    """The options of all the advice so far, with the entries that were given."""
+    """The options that the hints so far advise, merged with the entries in ``given``."""
     endings: dict[str, str] = {}
-    """The wording of the advice so far, by its cause and setting."""
+    """The hints so far, by the cause of the error and the advised setting."""
 
     def ending(self, cause: str, setting: Mapping[str, Any]) -> str:
-        """The end of the message about ``cause`` that advises ``setting``. It begins with a comma,
-        and stays the same if several rows report the cause."""
+        """Return the hint that advises ``setting``, to be appended to the error about ``cause``.
+        It begins with a comma. If several rows have the same error, all get the same hint."""
         key = f"{cause}: {assignments(setting)}"
         if key not in self.endings:
-            self.endings[key] = self._worded(setting)
+            self.endings[key] = self._new_hint(setting)
         return self.endings[key]
 
-    def _worded(self, setting: Mapping[str, Any]) -> str:
-        alone = _extended(self.given, setting)
-        together = _extended({**self.given, **self.advised}, setting)
+    def _new_hint(self, setting: Mapping[str, Any]) -> str:
+        """Write a new hint, and record its options in ``advised``."""
+        alone = _extended(self.given, setting)  # right if the user follows only this hint
+        together = _extended({**self.given, **self.advised}, setting)  # or all hints so far
         shared = " and ".join(name for name in setting if name in self.advised)
         present = " and ".join(name for name in setting if name in self.given)
         self.advised |= together
@@ -51,14 +54,14 @@ class Advice(msgspec.Struct):
 
 
 def _extended(options: Mapping[str, Any], setting: Mapping[str, Any]) -> dict[str, Any]:
-    """The options that ``setting`` names, with the entries that they have in ``options``."""
+    """Return ``setting``, with each list or table extended by its entries in ``options``."""
     present = {name: options[name] for name in setting if name in options}
     return merged(present, with_stated_units(setting, options.get("units", {})))
 
 
 def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> dict[str, Any]:
-    """Join the ``units`` of a setting with the stated ones: "EUR" and "million" to "EUR
-    million"."""
+    """Return ``setting``, with each of its units appended to the one already stated in ``units``.
+    For example, a stated "EUR" and an advised "million" give "EUR million"."""
     if "units" not in setting:
         return dict(setting)
     joined = {}
@@ -69,7 +72,8 @@ def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> d
 
 
 def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
-    """The options with ``more`` added to their tables and arrays."""
+    """Return ``options`` with ``more`` added. Tables and lists are extended, and other values are
+    replaced. So is ``header``, because that list names all columns in their order."""
     combined = dict(options)
     for name, value in more.items():
         if isinstance(value, dict):
@@ -82,5 +86,5 @@ def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any
 
 
 def assignments(options: Mapping[str, Any]) -> str:
-    """Options as they are written inside a TOML table on one line."""
-    return inline(dict(options))[2:-2]
+    """Format options as TOML assignments on one line, such as ``skip = 2, sheet = "Bids"``."""
+    return inline(dict(options))[2:-2]  # without the inline table's "{ " and " }"

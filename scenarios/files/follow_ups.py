@@ -1,8 +1,9 @@
-"""Extends the error about a data file's unknown columns by the options that may be needed next.
+"""Adds to the error about a data file's unknown columns the options that may be needed next.
 
-Such an error is a *question*: it prints options with a "?" for the user to fill in. Once the
-columns are explained, negative amounts or ambiguous dates could raise further questions. This
-module foresees them from samples of the cells, so that the user can answer all at once.
+If a file's columns can't be recognised, the error prints the options to set, with a "?" for each
+value that the user must fill in. Such an error is called a *question*. Once it is answered, reading
+the rows may raise more, for example on negative amounts, or on whether 03/04 is in March. This
+module predicts those from samples of the cells, so that the user can answer all of them at once.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from scenarios.files.quantities.quotes import BASES
 from scenarios.files.quantities.weight_units import CHOICES
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
-"""For each required field that may be the same party in all rows, its key in ``defaults``."""
+"""Field -> its key in the option ``defaults``, which names one party for all rows of a file."""
 _MAX_COMPARED: Final = 50
 """The maximum number of columns that are searched for payers and payees."""
 
@@ -38,12 +39,15 @@ PRICES: Final = f'units.price is "clean", or "dirty" with accrued interest, foll
 def add_follow_ups(
     question: OptionNeeded, samples: Samples, fields: Collection[str], options: Reading
 ) -> None:
-    """Extend a question about the ``fields`` without a column; ``samples`` has all columns."""
-    for path, detail in dict(_entries(samples, fields, options)).items():
+    """Add the likely further options to ``question``. ``fields`` are the required fields for which
+    no column was recognised, and ``samples`` has some cells of every column."""
+    for path, detail in dict(_likely_options(samples, fields, options)).items():
         name, _, key = path.partition(".")
+        # Ask only for options that the scenario hasn't set. ``OPEN`` is printed as "?".
         if not (key in getattr(options, name) if key else getattr(options, name)):
             question.options = merged(question.options, {name: {key: OPEN} if key else OPEN})
             question.details += [detail] if detail else []
+    # An example answer needs a default for each party field to which it assigns no column.
     for example in question.examples:
         unmet = {*fields} - {*example["meanings"].values()}
         example["defaults"] = {
@@ -52,7 +56,8 @@ def add_follow_ups(
 
 
 def _payers_and_payees(samples: Samples) -> set[str]:
-    """The names in the first two columns that share at least three names; empty if none do."""
+    """Guess the names of the parties. Two columns that share at least three texts are taken to be
+    the payers and the payees, and all their texts are returned; the set is empty if no two do."""
     texts = [{cell for cell in cells if kind_of(cell) == "text"} for cells in samples.values()]
     for one, other in combinations(texts[:_MAX_COMPARED], 2):
         if len(one & other) > 2:
@@ -60,10 +65,11 @@ def _payers_and_payees(samples: Samples) -> set[str]:
     return set()
 
 
-def _entries(
+def _likely_options(
     samples: Samples, fields: Collection[str], options: Reading
 ) -> Iterator[tuple[str, str]]:
-    """Yield each option that may matter, with an explanation unless it has the usual choices."""
+    """Yield (option, explanation) for each option that may be needed. The explanation is empty if
+    the option's usual choices say enough."""
     lacks_party = "from" in fields or "to" in fields
     parties = _payers_and_payees(samples) if lacks_party else set()
     for field, key in DEFAULTS.items():
@@ -72,7 +78,7 @@ def _entries(
             yield option, f"{option} is the party for rows where no column names it"
     if options.directory.series and "asset" in fields:
         yield "defaults.asset", ""
-    if options.parent.get("kind") != "log":
+    if options.parent.get("kind") != "log":  # the other options are only for logs of payments
         return
     are_known = parties and all(map(options.directory.ledger_names().alike, parties))
     if lacks_party and options.directory.is_complete and not are_known:
@@ -89,6 +95,7 @@ def _entries(
         if any(_is_negative(value) for value in values):
             yield "negative", SIGNS
         by_day, by_month = (_days(values, order) for order in ("day-first", "month-first"))
+        # Ask for the order of day and month if both orders parse equally well, but disagree.
         if len(by_day) == len(by_month) and by_day != by_month:
             yield "dates", ""
         # Only an order of day and month that parses the most dates can be the right one.

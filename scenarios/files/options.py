@@ -1,9 +1,11 @@
 """The options with which a scenario names a data file, and the errors that suggest one.
 
-``FileTable`` has the options as users write them, and ``Reading`` adds what a reader must know of
-the scenario. A reader in doubt raises ``OptionNeeded``, a *question* that shows the option to add.
-*Trials* then read the file again with example answers, so that one message can ask all questions. A
-*log* is a file of payments or trades with their times.
+``FileTable`` has the options as users write them, and ``Reading`` adds what a file's reader must
+know of the scenario. A *log* is a file of payments or trades with their times.
+
+If a file is ambiguous, its reader raises ``OptionNeeded``: a *question* that shows the option to
+add. The user should get all questions at once, not one for each attempt. So the file is then read
+again with example answers, to see what else it raises. Such a read is a *trial*.
 """
 
 from __future__ import annotations
@@ -29,13 +31,13 @@ from scenarios.market.genesis import USUAL_START
 from scenarios.syntax.earlier_amounts import EarlierReading
 
 OPEN: Final = "?"
-"""Stands in an option for an answer that the user has yet to give."""
+"""The placeholder for a value that the user has yet to fill in."""
 IGNORE: Final = "ignore"
 REST: Final = "*"
 """Stands for all the columns that are neither recognised nor named by an option."""
 URGENT_IF: Final = "urgent if "
 SECOND_ID: Final = "second id"
-"""The field of a further column with the meaning "id", such as a BIC beside a national code."""
+"""The field for a second column of ids, such as a bank's BIC beside its national code."""
 MAX_YEARS: Final = 200
 """The maximum distance of a date in a file from the run."""
 
@@ -172,12 +174,15 @@ class Reading(FileTable, frozen=True, kw_only=True):
     series_places: dict[str, int] = {}
     """The decimal places of the scenario's series."""
     directory: Directory = msgspec.field(default_factory=lambda: Directory({}))
+    """The scenario's parties and series, by which names in the file are resolved."""
     parent: dict[str, Any] = {}
     """The unvalidated table that names the file, such as an auction."""
     summary: FileSummary = msgspec.field(default_factory=lambda: FileSummary(file=""))
+    """Collects what was read, and the warnings."""
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
-    """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
+    """Whether ambiguities are errors rather than warnings. Each later version of the scenario
+    format (``schema``) is stricter; this begins with schema 2."""
     has_strict_units: bool = False
     """Whether ambiguous units and scales are errors too (from schema 3 on)."""
     has_strict_weights: bool = False
@@ -202,7 +207,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
             raise FileError(f"the date {day} is centuries from the run, in {year}", line)
 
     def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
-        """Report an ambiguity as a warning under every schema; the options ``remedy`` settle it."""
+        """Warn of an ambiguity that is never an error. ``remedy`` has the options that settle
+        it."""
         self.summary.advise(f"line {line}: {cause}; {question}", remedy)
         if "encoding" in remedy:
             self.summary.encoding_doubt = self.summary.warnings[-1]
@@ -256,7 +262,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
         )
 
     def assuming(self, answers: Mapping[str, Any]) -> Reading:
-        """A copy for a trial with example ``answers``, which replace earlier uses of a column."""
+        """A copy for a trial with example ``answers``. If an answer assigns a column or a field,
+        the previous assignments of that column and that field are dropped."""
         given, answers = asdict(self.resolved()), answered(answers)
         moved = (*answers.get("columns", {}).values(), *answers.get("meanings", ()))
         fields = answers.get("meanings", {}).values()
@@ -282,7 +289,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
         return bool(self.ignore) and header_key(header) in _header_keys(self.ignore)
 
     def refuse_others(self, what: str, *effective: str) -> None:
-        """Raises ``FileError`` for an option that has no effect on ``what``, a kind of file."""
+        """Raises ``FileError`` if an option is set that is not among the ``effective`` ones.
+        ``what`` names the kind of file, for the message."""
         blank = FileTable(file=self.file, text=self.text)
         for name in FileTable.__struct_fields__:
             if name not in effective and getattr(self, name) != getattr(blank, name):
@@ -317,18 +325,21 @@ class SkippedLines:
 
 
 class OptionNeeded(FileError):
-    """A question that a file's ``options`` would answer. Their values are examples, or "?" if there
-    is none. They are appended to the message, so it should lead up to them: "…; if it is clean"."""
+    """An error that asks the user to set ``options`` for a file. Their values are examples, or "?".
+
+    The options are printed after the message, as in ", add dates = … beside the file". So the
+    message should end in the condition for adding them, such as "…; if the day comes first".
+    """
 
     def __init__(self, message: str, line: int = 0, column: int = 0, **options: Any) -> None:
         super().__init__(message, line, column, Remedy.STATED)
         self.options = options
         self.certain: dict[str, Any] = {}
-        """The options that the question presupposes."""
+        """The options that are needed whatever the user answers."""
         self.examples: list[dict[str, Any]] = [options]
         """The answers with which trials look for further questions."""
         self.guesses: dict[str, str] = {}
-        """The meanings of columns that the trial which met this question assumed."""
+        """If a trial raised this question: the meanings of columns that the trial assumed."""
         self.is_spurious = False
         """Whether the question arose only because a trial read a sample of the rows."""
         self.details: list[str] = []

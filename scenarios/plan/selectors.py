@@ -29,7 +29,7 @@ def selected(scenario: Scenario, selector: str) -> list[str] | None:
 
 
 def corruptible(scenario: Scenario) -> set[str]:
-    """The nodes that can be Byzantine: the first validators, and those that ``admit`` names."""
+    """The nodes that can be Byzantine: the initial validators, and those admitted later."""
     admitted = {verb.admit for verb in governance_verbs(scenario) if verb.admit}
     return admitted.union(seat.id for seat in seats(scenario))
 
@@ -41,7 +41,7 @@ def with_owners_resolved(scenario: Scenario) -> Scenario:
     def resolved(fault: Fault) -> Fault:
         if not isinstance(fault, NodeFault) and not (isinstance(fault, LineFault) and fault.node):
             return fault
-        nodes = [node for name in fault.selectors() for node in _hit(scenario, fault, name)]
+        nodes = [node for name in fault.selectors() for node in _nodes_hit(scenario, fault, name)]
         if nodes == list(fault.selectors()):
             return fault
         if isinstance(fault, LineFault):
@@ -51,7 +51,7 @@ def with_owners_resolved(scenario: Scenario) -> Scenario:
     return replace(scenario, faults=tuple(map(resolved, scenario.faults)))
 
 
-def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
+def _nodes_hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
     """The nodes that a fault hits through one selector.
 
     ``owner:NAME`` gives the owner's validators and, if the fault can hit a client, the clients of

@@ -29,15 +29,19 @@ class _Scan:
         self._counts: dict[str, int] = {}
         """Path of an array of tables -> the index of its latest ``[[header]]``."""
         self._prefix = ""
+        """The path of the table that the last header opened."""
         self._stack: list[list[str | int]] = []
-        """Open brackets inside a value: [path so far, index or -1 for a table]."""
+        """The open brackets, as [path, index of the current item]; -1 marks an inline table."""
         self._key = ""
+        """The text since the last separator, which is a key if "=" follows."""
         self._path = ""
+        """The path of the value that is being read."""
 
     def note(self, path: str, line: int) -> None:
         self.lines.setdefault(path, line)
 
     def header(self, array: bool, dotted: str, line: int) -> None:
+        """Consume a ``[table]`` header or, with ``array``, an ``[[array]]`` header."""
         parts = [part.strip().strip("\"'") for part in dotted.split(".")]
         path = ""
         for position, part in enumerate(parts):
@@ -77,6 +81,7 @@ class _Scan:
             self._key = ""
 
     def _item(self, line: int) -> str:
+        """Note the line of the current item of the innermost array, and return its path."""
         base, index = self._stack[-1]
         path = f"{base}[{index}]"
         self.note(path, line)

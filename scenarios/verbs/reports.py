@@ -1,10 +1,10 @@
-"""Knows when the vaults of a scenario report their stock.
+"""Finds the last stock report that a scenario's vault makes before a given time.
 
-Commodity tokens are backed by goods in a vault. By default, a vault has whatever the plan needs:
-the action ``issue`` and the ``commodity`` workload have it *attest* (certify) the goods that they
-mint. But a scenario may state the real stock in a *report*: the action (*verb*) ``attest``, or a
-scripted VAULT_REPORT. After that, such an attestation would cover up a shortfall. So from then on,
-both only have the vault confirm what is left of the reported stock.
+Commodity tokens are backed by goods in a vault. Before tokens are minted, the planner normally has
+the vault *attest* (certify) as much stock as they need. But a scenario may state the real stock in
+a *report*, with the verb (scenario action) ``attest`` or a scripted VAULT_REPORT. An automatic
+attestation after that would hide a reported shortfall. So the verb ``issue`` and the ``commodity``
+workload first look here for a report. If there is one, the vault only confirms the remaining stock.
 """
 
 from __future__ import annotations
@@ -40,7 +40,8 @@ class Reports:
         self._of_verbs: Final[list[PlannedReport]] = []
 
     def note(self, verb: Verb, at_us: int) -> None:
-        """Take account of an ``attest`` that is due at ``at_us``. Raises ``VerbError``."""
+        """Record the report of an ``attest`` that is due at ``at_us``, unless the scenario expects
+        it to be refused. Raises ``VerbError``."""
         if verb.expect_code in (None, "", OK, ANY_CODE):
             series = self._names.money(verb.subject, "attest").asset
             at_us = max(at_us, self._surroundings.first_issue_us)
@@ -49,18 +50,18 @@ class Reports:
             )
 
     def foresee(self, verbs: Iterable[Verb]) -> None:
-        """Take account of the reports of a workload that is planned later."""
+        """Record in advance the reports among ``verbs``, whose workload is not planned yet."""
         at_us = 0
         for verb in verbs:
             if verb.at is not None:  # A verb without a time follows the one above it.
                 at_us = verb.at
             if verb.attest and self._surroundings.days.has_days:
-                with suppress(VerbError):  # The verb's own workload reports it.
+                with suppress(VerbError):  # The error is raised when that workload is planned.
                     self.note(verb, at_us)
 
     def latest(self, series: str, at_us: int) -> PlannedReport | None:
-        """The last report of a series up to a time. One that the ledger must refuse, for its sender
-        or under older rules, doesn't count."""
+        """The last report of a series up to a time, or None. Reports that the ledger will refuse
+        are skipped: the sender is no vault, or the ledger's rules don't have VAULT_REPORT yet."""
         reports = list(self._of_verbs)
         for sent_us, sender, body, *_ in self._surroundings.scripted_reports:
             if (

@@ -1,8 +1,10 @@
 """Converts the bodies of scripted transactions between a scenario's notation and the ledger's.
 
-The ledger's structs determine the format. Amounts are written like "1000000.00 PKR", and bytes in
-hexadecimal. A field ending in ``_e4`` takes a decimal (``price = 95.0711``) and one ending in
-``_us`` a time (``deadline = "30s"``), both under the name without its suffix.
+A *body* is the part of a transaction that is specific to its type. Its fields are those of the
+ledger's struct, which this module walks with ``msgspec.inspect``, but they are written more
+readably. Amounts look like "1000000.00 PKR", and bytes are hexadecimal. The field ``price_e4`` is
+written as a decimal, ``price = 95.0711``, and ``deadline_us`` as a time, ``deadline = "30s"``. Such
+a name without its suffix is the field's *short* name.
 """
 
 from __future__ import annotations
@@ -82,7 +84,8 @@ def read_body(
         plain["public_key"] = keys.party(owner).public_key
     if error_paths:
         return None
-    # A new security that states no currency has that of its denomination.
+    # If a new series states no currency, take it from the unit of its denomination, unless that
+    # unit is the series itself or a commodity's.
     unit = fields.get("denomination") if type_name == "SERIES_DEFINE" else None
     asset = parse_amount(unit).asset if isinstance(unit, str) else ""
     if asset in CURRENCIES or (asset not in ("", plain.get("id")) and not plain.get("metal")):
@@ -96,8 +99,12 @@ def read_body(
 
 
 def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> tuple[str, ...]:
-    """The units, such as "USD", that a script step's amounts state, for the ledger to check. Under
-    rules version 1, only currencies other than PKR, which the ledger refuses as malformed."""
+    """The units, such as "USD", in which a scripted transaction's amounts are written. They are
+    sent along, so that the ledger can refuse an amount in the wrong unit.
+
+    Older versions of the ledger's rules have no field for them, and refuse a transaction that sets
+    it. So there, only currencies other than PKR are returned, for which a refusal is right.
+    """
     units = sorted(set(_units(struct_type(BODIES[type_name]), "", fields)))
     if not RuleSet(rules_version).envelope_fields:
         return tuple(unit for unit in units if unit in CURRENCIES and unit != PKR)
@@ -105,6 +112,7 @@ def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> 
 
 
 def _units(type_: inspect.Type, name: str, value: Any) -> Iterator[str]:
+    """Yield the units of the amounts in a field's value, except in ``Money``, which has its own."""
     core = _core(type_)
     if isinstance(core, inspect.StructType) and isinstance(value, dict) and core.cls is not Money:
         known, short = _fields_of(core.cls)
@@ -256,6 +264,7 @@ def _unchecked(cls: type[msgspec.Struct], fields: dict[str, Any]) -> Any:
 
 
 def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]:
+    """Convert a table to the fields of the struct ``cls``; report unknown and missing fields."""
     if not isinstance(fields, dict):
         report(path, f"expected a table, got {kind_of(fields)}")
         return {}
@@ -282,7 +291,7 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
 
 @cache
 def _fields_of(cls: type) -> tuple[dict[str, inspect.Field], dict[str, str]]:
-    """A body's fields by ledger name, and the map from scenario names to ledger names."""
+    """Return a struct's fields by their ledger name, and the map from short to ledger names."""
     known = {field.encode_name: field for field in struct_type(cls).fields}
     return known, {name.removesuffix(_E4).removesuffix(_US): name for name in known}
 
@@ -323,7 +332,7 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
 
 
 def _role(value: Any, path: str, report: Report) -> str:
-    """The ledger's name for a role, which a body may write as a party of the genesis does."""
+    """Translate a role from the name that scenarios use, such as "exchange", to the ledger's."""
     if not isinstance(value, str):
         raise UnitError("expected a string")
     if value not in PARTY_ROLES:
@@ -350,6 +359,7 @@ def _core(type_: inspect.Type) -> inspect.Type:
 
 
 def _integer(type_: inspect.IntType, name: str, value: Any) -> Any:
+    """Convert a decimal, a duration or an amount to the integer that the ledger's field holds."""
     if name in SHARE_LIMITS:
         value = without_percent_sign(value)
     if name.endswith(_E4) and isinstance(value, str | int | Decimal) and value is not True:
@@ -371,7 +381,7 @@ def from_cells(type_name: str, cells: dict[str, Any]) -> tuple[dict[str, Any], l
     body: dict[str, Any] = {}
     unused = []
     for key, cell in cells.items():
-        if type_name in BODIES and _place(struct_type(BODIES[type_name]), body, key, cell):
+        if type_name in BODIES and _store_cell(struct_type(BODIES[type_name]), body, key, cell):
             continue
         if get_close_matches(key, _all_fields(), n=1, cutoff=0.8):
             body[key] = cell  # probably a typo: keep it, so that validation reports it
@@ -380,12 +390,13 @@ def from_cells(type_name: str, cells: dict[str, Any]) -> tuple[dict[str, Any], l
     return body, unused
 
 
-def _place(type_: inspect.StructType, table: dict[str, Any], key: str, cell: Any) -> bool:
+def _store_cell(type_: inspect.StructType, table: dict[str, Any], key: str, cell: Any) -> bool:
     """Store a cell in the field, at any depth, that ``key`` names; False if there is none."""
     known, short = _fields_of(type_.cls)
     if name := key if key in known else short.get(key):
         table[key] = _from_cell(_core(known[name].type), cell)
         return True
+    # Otherwise the key may be a path: ``delivery_source``, or ``legs_0_source`` for a list's item.
     for name, field in known.items():
         core, rest = _core(field.type), key.removeprefix(f"{name}_")
         if rest == key:
@@ -405,7 +416,7 @@ def _place(type_: inspect.StructType, table: dict[str, Any], key: str, cell: Any
             and isinstance(inner, dict)
         ):
             table.setdefault(name, inner)
-            if not _place(core, inner, rest, cell):
+            if not _store_cell(core, inner, rest, cell):
                 inner[rest] = cell  # validation reports the unknown field
             return True
     return False

@@ -1,13 +1,14 @@
 """The workload ``intraday-credit``: banks borrow cash against their bonds and bills for each day.
 
-The plan states no amounts: the ledger pledges and repays as much as it can when a transaction
-(*step*) executes. The plan only names the securities that must stay free for delivery, which
-``Outlook`` reads from the other workloads. The run adds those whose delivery is overdue.
+This module plans the transactions (*steps*) before the run. They state no amounts to borrow or
+repay: the ledger lends or collects as much as it can when it executes them. They only state which
+securities a bank must keep unpledged because it has to deliver them. ``Outlook`` predicts these
+deliveries from the other workloads, and overdue ones are added during the run.
 
-- Draws follow each ``DAY_OPEN``, before other steps. A bank pledges the free bonds and bills in
-  those of its accounts that the genesis lists, except those that it must deliver by that day.
-- Repayments come at the close, or after the day's last step. They wait for all earlier steps, even
-  those of a party that a fault keeps from sending, until one minute before the day ends.
+- A bank *draws* (borrows) right after each ``DAY_OPEN``, before other business. It pledges the free
+  bonds and bills in its genesis accounts, except those that it must deliver by that day.
+- It repays at the close, or after the day's last step. A repayment first waits for all earlier
+  steps, even if a fault delays them. It stops waiting one minute before the day ends.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ NO_CREDIT: Final = Decimal(100)
 """The haircut that leaves nothing to lend."""
 MAX_PRICE: Final = 1_000
 CUT_OFF_US: Final = 60_000_000
-"""The time that repayments get before a day or the run ends; at most a tenth of that day."""
+"""Repayments stop waiting this long before the day or the run ends (at most a tenth of the day)."""
 MIN_LAST_DAY_US: Final = 10_000_000
 """A day that opens closer to the run's end gets no credit, since it might not be repaid in time."""
 
@@ -101,7 +102,9 @@ def _banks(context: Context) -> list[str]:
 
 
 def _opens_days(workload: Workload) -> bool:
-    if isinstance(workload, Script):  # One with errors may open days once they are corrected.
+    """Whether a workload opens business days."""
+    if isinstance(workload, Script):
+        # A script with errors (not ``whole``) gets the benefit of the doubt.
         return not whole(workload) or any(workload.openings())
     return isinstance(workload, Days)
 
@@ -125,7 +128,7 @@ class _Collateral(NamedTuple):
 
 
 class _Planner:
-    """Plans the terms, draws and repayments around the business of the other workloads."""
+    """Plans each day's steps: the central bank's collateral terms, the draws and the repayments."""
 
     def __init__(self, credit: IntradayCredit, context: Context) -> None:
         self._credit: Final = credit
@@ -177,6 +180,7 @@ class _Planner:
                 yield day, start_us, min(end_us, context.duration_us)
 
     def _eligible(self) -> Iterator[_Collateral]:
+        """Yield the banks' holdings that can be pledged: no metal, and nothing priced at 0."""
         for (account, asset), acquired in sorted(self._outlook.held_after.items()):
             if account in self._owners and asset in self._definitions:
                 series = self._definitions[asset].series
@@ -225,15 +229,15 @@ class _Planner:
         return replace(Submission.of(at_us, held.bank, body), ordering="day-start")
 
     def _repayment_times(self, start_us: int, end_us: int) -> tuple[int, int]:
-        """The planned time of a day's repayments, and the time at which they stop waiting for other
-        steps. They follow the day's last step of any kind, so that they hold up no step while they
-        wait."""
+        """Return the planned time of a day's repayments, and the time at which they stop waiting
+        for earlier steps. They are planned after the day's last step of any kind, because a waiting
+        repayment would delay every step behind it."""
         times_us, hours = self._outlook.times_us, self._context.hours
         cut_off_us = end_us - min(CUT_OFF_US, (end_us - start_us + 9) // 10)
-        ended_us = times_us[bisect_left(times_us, end_us) - 1]
+        business_end_us = times_us[bisect_left(times_us, end_us) - 1]
         if hours:
-            ended_us = max(ended_us, hours.of_day_at(start_us)[1])
-        return min(ended_us, cut_off_us), cut_off_us
+            business_end_us = max(business_end_us, hours.of_day_at(start_us)[1])
+        return min(business_end_us, cut_off_us), cut_off_us
 
     def _repayment(
         self, day: datetime.date, bank: str, currency: str, pledged: set[Holding]
@@ -252,6 +256,6 @@ class _Planner:
         )
 
     def _to_deliver(self, day: datetime.date, account: str, series: str) -> int:
-        """The face value that stays free on ``day``. Securities that the bank expects to receive
-        are not deducted, since they may come late or never."""
+        """The face value that an account must keep unpledged, to deliver it by ``day``. Securities
+        that it expects to receive are not deducted, since they may come late or never."""
         return min(self._outlook.deliveries[day][account, series], MAX_AMOUNT)

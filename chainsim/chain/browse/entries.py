@@ -60,7 +60,8 @@ _UNORDERED: Final = {
 
 def id_of(receipt: ReceiptRow) -> str:
     """The id under which a receipt is shown: ``SENDER#NUMBER``, or else ``HEIGHT.POSITION``."""
-    # An invalid envelope uses up no number, so another request may have the same one.
+    # A request refused with an ``ENVELOPE`` code, such as a forged one, doesn't use up its number.
+    # So ``SENDER#NUMBER`` would not be unique.
     if receipt.digest is None or receipt.code in ENVELOPE:
         return f"{receipt.height}.{receipt.position}"
     return f"{receipt.sender}#{receipt.number}"
@@ -119,14 +120,18 @@ class Entries:
         )
 
     def log_reference(self, receipt: ReceiptRow) -> str:
-        """A transaction's reference in a replayed log, or "". The table ``log`` is unsigned, so it
-        counts only if the transaction has no reference, or just a number in place of one."""
+        """The reference that a transaction has in the user's log file that the run replayed, or "".
+
+        The table of those references is not signed, unlike the chain. So it is ignored if the
+        transaction has a reference of its own, other than a generated row number.
+        """
         if not all(name.startswith(_NUMBERED_ROW) for name in references_of(receipt)):
             return ""
         return self.source.log_references.get((receipt.height, receipt.position), "")
 
     def request(self, receipt: ReceiptRow) -> RequestRow | None:
-        """The client's record of a transaction; None for a further copy in the chain."""
+        """The client's record of a transaction. None if there is no record, or if this receipt is
+        only the refusal of a duplicate, and the record belongs to the original."""
         request = self.source.request_of.get(receipt.digest)
         if request and receipt.code in ENVELOPE and request.code not in ("", receipt.code):
             return None
@@ -143,7 +148,7 @@ class Entries:
             is_offer = step_of(end.receipt.type).kind == "offer"
             return "the offer was cancelled" if is_offer else self.line(end.receipt)
         reason = _REASONS.get(end.outcome, "")
-        # A bid or an order may be filled in part, and its line states the whole.
+        # A bid or an order may be filled only in part, and its line shows only what it asked for.
         if allotment := self.outcomes.allotment(stages):
             allotted = f"it was allotted {subjects.units.text(*allotment)}"
             return f"{allotted}, but {reason}" if reason else allotted
@@ -151,7 +156,7 @@ class Entries:
 
     @cached_property
     def unordered(self) -> dict[str, RequestRow]:
-        """The requests that are in no stored block, by name."""
+        """The requests that are in no stored block, by the id under which they are shown."""
         ordered = {digest for (digest,) in self.source.database.rows("transactions", ["digest"])}
         requests: dict[str, RequestRow] = {}
         unsent: Counter[str] = Counter()
@@ -170,7 +175,8 @@ class Entries:
     def of_unordered(self, name: str) -> ShownEntry:
         """The entry of the request that has this name in ``unordered``."""
         request, subjects = self.unordered[name], self.source.subjects
-        # Only blocks store bodies, but the table of requests has the facts of a payment.
+        # A request's content is stored only in its block. But for a payment, the client's record
+        # has the payee and the amount, from which a line can be built.
         line = f"{request.party} requests {request.type or 'a transaction'}"
         is_own_payment = request.type in _PAYMENTS
         if is_own_payment and request.payee and request.asset and request.payment_minor:
@@ -215,6 +221,7 @@ class Entries:
         return not is_move(receipt.body, self.source.subjects.owners.get)
 
     def with_line(self, entry: ShownEntry) -> ShownEntry:
+        """The entry with its line filled in; the entries of ``all`` lack theirs."""
         if entry.line:
             return entry
         return replace(entry, line=self.line(self._ordered[entry.height, entry.position]))

@@ -5,9 +5,12 @@ Case doesn't matter. A name may have several meanings: the first is opened, and 
 the others. A first or last word such as ``block``, ``tx``, ``reference``, ``hash``, ``account``,
 ``party``, ``asset`` or ``list`` chooses one meaning.
 
-A *reference* is a text that a sender attached to its transaction. Neither a reference nor a name
-that was created after the genesis ever hides a block, a list or a name of the genesis. Each finder,
-such as ``_height`` or ``_hash``, tries one meaning, and returns None if the name doesn't have it.
+A *reference* is a text that a sender attached to its transaction. Senders choose references, and
+the names of accounts and assets that they create after the genesis. So those meanings rank last:
+otherwise a sender could hide block 5 by giving a payment the reference "5".
+
+Each *finder*, such as ``_height`` or ``_hash``, tries one meaning, and returns None if it doesn't
+apply.
 """
 
 from __future__ import annotations
@@ -55,8 +58,8 @@ _KINDS: Final = {
 }
 """Maps each word that a user may put before or after a name to the kind of thing it selects."""
 _RANKS: Final = {"later-asset": 1, "later-account": 2, "reference": 3, "hash": 4}
-"""The order of a name's meanings; the lowest wins, and all others have rank 0. These rank behind
-because senders choose references, and the names that are created after the genesis ("later-")."""
+"""The rank of each meaning; the lowest is opened, and those not listed have rank 0. "later-" marks
+an asset or account that was created after the genesis."""
 _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     **{outcome: (outcome,) for outcome in get_args(Outcome)},
     **dict.fromkeys(("transactions", "txs"), get_args(Outcome)),
@@ -113,7 +116,7 @@ class Search:
         return found, others
 
     def _resolved(self, name: str, kind: str) -> tuple[Found, list[str]]:
-        """Does the work of ``find``, but leaves the entries of a list without their sentences."""
+        """Does the work of ``find``, except that the entries of a list get no descriptions yet."""
         name = valid_unicode(name).strip()
         # Split off a word that selects the kind: the first word, or else the last.
         word, _, rest = name.partition(" ")
@@ -121,7 +124,8 @@ class Search:
             rest, _, word = name.rpartition(" ")
         word, rest = word.lower(), rest.strip().removeprefix("of ")
         has_kind = bool(rest) and word in _KINDS
-        # Alone, an id that a party and another's account share stands for the party.
+        # If a party has the same id as another party's account, the bare id means the party. So
+        # "account ID" must open the account.
         if word == "account" and self._source.is_shadowed(rest):
             return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
@@ -148,8 +152,8 @@ class Search:
         """The first thing of one kind that a name stands for."""
         finders: dict[str, tuple[Callable[[str], Found | None], ...]] = {
             "block": (self._height, self._block_word, self._hash),
-            "transaction": (self._numbered, self._reference, self._hash, self._list),
-            "reference": (self._reference, self._numbered, self._hash, self._list),
+            "transaction": (self._by_number, self._reference, self._hash, self._list),
+            "reference": (self._reference, self._by_number, self._hash, self._list),
             "account": (self._account,),
             "party": (self._named_party, self._account, self._validator),
             "asset": (self._asset,),
@@ -170,7 +174,7 @@ class Search:
             "asset": {*genesis.currencies, *(series.id for series in genesis.series)},
         }
         finders = {"height": self._height, "account": self._account, "asset": self._asset}
-        finders |= {"tx": self._numbered, "block": self._block_word, "list": self._list}
+        finders |= {"tx": self._by_number, "block": self._block_word, "list": self._list}
         finders |= {"reference": self._reference, "hash": self._hash}
         meanings: dict[str, Found] = {}
         for word, finder in finders.items():
@@ -206,7 +210,8 @@ class Search:
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
-        if name not in aliases:  # An id that only resembles a full name must not hide its party.
+        # Unless the name is exactly an id, also offer the parties that have it as their full name.
+        if name not in aliases:
             for id_, full in self._source.parties.items():
                 if full and full.casefold() == name.casefold():
                     ids.append(id_)
@@ -243,7 +248,7 @@ class Search:
             matches.append(Match(asset.id, f"{supply} in {plural(len(asset.holders), 'account')}"))
         return self._matches(name, matches)
 
-    def _numbered(self, name: str) -> Found | None:
+    def _by_number(self, name: str) -> Found | None:
         """Finds ``HEIGHT.POSITION`` and ``SENDER#NUMBER``."""
         database, entries = self._source.database, self._entries
         if place := re.fullmatch(rf"{_NUMBER}[.:]{_NUMBER}", name):
@@ -253,25 +258,26 @@ class Search:
             return None
         # The groups are the sender, "unsent-" for a request that was never sent, and the number.
         known = _named(parts[1], {id_: [full] for id_, full in self._source.parties.items()})
-        found: list[ShownEntry] = []
+        hits: list[ShownEntry] = []
         for sender in known or [parts[1]]:
             id_ = f"{sender}#{parts[2] or ''}{int(parts[3])}"
             if not parts[2]:
                 receipts = lookup.receipts(database, sender=sender, number=int(parts[3]))
                 # Copies and forgeries of a request count only if the request itself is absent.
-                found += map(entries.of, [row for row in receipts if id_of(row) == id_] or receipts)
+                hits += map(entries.of, [row for row in receipts if id_of(row) == id_] or receipts)
             if id_ in entries.unordered:
-                found.append(entries.of_unordered(id_))
-        return self._some(name, found)
+                hits.append(entries.of_unordered(id_))
+        return self._some(name, hits)
 
     def _reference(self, name: str) -> Found | None:
         database, entries = self._source.database, self._entries
-        # The ledger knows the rows of a replayed log by other ids than the log's own references.
+        # The payments that a run replayed from a user's log file can have other ids on the ledger,
+        # so look up the file's own references too.
         receipts = list(filter(entries.log_reference, lookup.of_log(database, name)))
         for receipt in lookup.mentioning(database, name):
             if name.lower() in map(str.lower, references_of(receipt)):
                 receipts.append(receipt)
-        # The timeline of a payment's or a trade's first transaction includes all later ones.
+        # Show each payment or trade once, by its first transaction, whose timeline has the others.
         openers = {opener.order: opener for opener in map(entries.outcomes.opener, receipts)}
         return self._some(name, list(map(entries.of, openers.values())))
 
@@ -280,17 +286,17 @@ class Search:
         # A short number is a height, even if the chain doesn't reach it.
         if not re.fullmatch("[0-9a-f]{4,64}", prefix) or re.fullmatch("[1-9][0-9]{,6}", name):
             return None
-        found = list(map(entries.of, lookup.with_hash(self._source.database, prefix)))
+        hits = list(map(entries.of, lookup.with_hash(self._source.database, prefix)))
         for id_, request in entries.unordered.items():
             if request.digest.startswith(prefix):
-                found.append(entries.of_unordered(id_))
+                hits.append(entries.of_unordered(id_))
         headers = [row for row in self._source.headers.values() if row.hash.startswith(prefix)]
-        if len(headers) == 1 and not found:
+        if len(headers) == 1 and not hits:
             return self._blocks.block(headers[0].height)
         if not headers:
-            return self._some(name, found)
+            return self._some(name, hits)
         blocks = [Match(f"block {header.height}", header.hash) for header in headers]
-        return self._matches(name, [*blocks, *(Match(entry.id, entry.line) for entry in found)])
+        return self._matches(name, [*blocks, *(Match(entry.id, entry.line) for entry in hits)])
 
     def _list(self, name: str) -> Found | None:
         word, entries = name.lower(), self._entries

@@ -142,8 +142,9 @@ def may_hold(step: AuditStep, series: Series, owner: str, amount: int) -> Object
 def may_transfer(
     step: AuditStep, asset: str, amount: int, seller: str, buyer: str, *, final: bool = True
 ) -> Objections:
-    """Object to a transfer that breaks a series' holding limits, transfer limit or approval rule. A
-    successful ``final`` one counts towards the limit and consumes the approval."""
+    """Yield objections to a transfer that breaks the series' holding limits, transfer limit or
+    approval rule. With ``final``, a successful transfer also counts towards the seller's transfer
+    limit and uses up its approval; without it, the books stay unchanged."""
     books = step.books
     if asset not in books.securities or seller == buyer:
         return
@@ -173,13 +174,15 @@ def may_transfer(
             what = "{} has no approval to send {} to {}"
             yield Objection(ELIGIBILITY, what, seller, books.shown(amount, asset), buyer)
         elif final and step.succeeded:
+            # Use up an approval that names this buyer if there is one, and then the smallest.
             narrowest = min(fitting, key=lambda claim: (not claim.buyer, claim.amount))
             books.claims[seller, "approval", asset].remove(narrowest)
 
 
 def _is_protected(books: Books, subject: Party, topic: str) -> bool:
-    """Whether a claim is about the identity of a supervisor (the ministry, the central bank or a
-    regulator), under ledger rules that let no party end such a claim."""
+    """Whether a claim vouches for the identity of a supervisor: the ministry, the central bank or a
+    regulator. Under the rule ``independent_claims``, no party may revoke or shorten such a
+    claim."""
     is_supervisor = subject.role in ("mof", "sbp", "pvara", "secp")
     return books.rules.independent_claims and is_supervisor and topic == "identity"
 
@@ -223,6 +226,7 @@ def _revoke_claim(step: AuditStep, body: ClaimRevoke) -> Objections:
         is_registrar = step.sender == subject.custodian
     else:
         is_registrar = books.party(step.sender).role == "pvara"  # the licensor of exchanges
+    # The party that registered the subject may also withdraw the subject's ``verified`` flag.
     unverifies = body.topic == "identity" and subject.verified and is_registrar
     if not unverifies and all(claim.issuer != step.sender for claim in claims):
         yield Objection(ELIGIBILITY, "the sender made no such claim")

@@ -40,7 +40,7 @@ def may_deal(step: AuditStep) -> Objections:
                 yield from not_halted(books, auction.security.terms.id)
 
 
-def _order(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections:
+def _halt_or_resume(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections:
     security, is_halt = step.books.security(body.series), isinstance(body, tx.SeriesHalt)
     if security.halted == is_halt:
         yield Objection(RESTRAINTS, "{} is {}", body.series, "halted" if is_halt else "not halted")
@@ -48,4 +48,4 @@ def _order(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections
         security.halted = is_halt
 
 
-RULES: Final[dict[type, Rule]] = {tx.SeriesHalt: _order, tx.SeriesResume: _order}
+RULES: Final[dict[type, Rule]] = {tx.SeriesHalt: _halt_or_resume, tx.SeriesResume: _halt_or_resume}

@@ -1,10 +1,11 @@
-"""Loads the ledger state that a successor chain inherits into the audit's model, the *books*.
+"""Loads the opening state of a recovered chain into the *books*, the audit's own ledger model.
 
-After a recovery, a new chain (the *successor*) starts from the last state of the old one. That
-state is taken as given, like any genesis; its history is judged with the old chain's traces.
+After a recovery, a new chain starts from the last state of the old one, its *predecessor*. The
+audit trusts that state like any genesis, and checks only what happens afterwards.
 
-The state is a mapping whose keys are tuples that begin with the kind of entry, such as ``("freeze",
-account, asset)``. Each private function below loads the kinds of one subject.
+The ledger's state maps tuples such as ``("freeze", account, asset)`` to records; the kinds of key
+are listed in ``nodes.ledger.store.kinds``. Each private function translates the records of one
+subject into the audit's own types.
 """
 
 from __future__ import annotations
@@ -49,11 +50,12 @@ def inherit(books: Books, values: Mapping[tuple[str, ...], Any]) -> None:
     for key in sorted(values):
         entries[key[0]][key[1:]] = values[key]
     books.now_us = books.genesis.predecessor.time_us
-    for part in (_calendar, _parties, _securities, _coupons, _trades, _auctions, _offers):
-        part(books, entries)
+    for load in (_calendar, _parties, _securities, _coupons, _trades, _auctions, _offers):
+        load(books, entries)
 
 
 def _orders(orders: tuple[Order, ...]) -> Orders:
+    """Freeze orders as a dict: (authority, order reference) -> frozen amount."""
     return {(order.by, order.order): order.amount for order in orders}
 
 
@@ -62,13 +64,14 @@ def _leg(lot: Any) -> Leg:
 
 
 def _cum(books: Books, deal: Any) -> Cum:
-    """The first coupon that the buyer gets in a stored trade, auction or offer."""
+    """The first coupon that the buyer gets ("cum coupon") in a stored trade, auction or offer."""
     series = books.securities[deal.series].terms
     first = deal.first_coupon or books.cum(series, deal.settlement_date).first
     return Cum(first, binds=bool(deal.first_coupon))
 
 
 def _calendar(books: Books, entries: Entries) -> None:
+    """Load the rules version, the business day, holidays, pauses, exchange rates and prices."""
     books.rules_version = entries["rules-version"].get((), books.rules_version)
     books.regulated = bool(entries["regulations"])
     for day in entries["day"].values():
@@ -87,6 +90,7 @@ def _calendar(books: Books, entries: Entries) -> None:
 
 
 def _parties(books: Books, entries: Entries) -> None:
+    """Load the parties' request numbers, replaced keys, credentials, transfer limits, freezes."""
     for (id_,) in entries["numbers"]:
         books.numbering[id_].restarted = True
     for (id_, key), window in entries["old-key"].items():
@@ -112,11 +116,12 @@ def _parties(books: Books, entries: Entries) -> None:
 
 
 def _securities(books: Books, entries: Entries) -> None:
+    """Load each series' status, lock-ups, vault stock and supply, and the credit against it."""
     for (id_,) in entries["redeemed"]:
         books.securities[id_].redeemed = True
     for (id_,) in entries["halted"]:
         books.securities[id_].halted = True
-    # The counts of holders are not inherited: the books take their own census of the balances.
+    # The ledger's counts of holders are not loaded, because the audit counts them itself.
     for (owner, id_), locks in entries["locks"].items():
         books.securities[id_].holding_periods[owner] = dict(locks.lots)
     for (id_,), stock in entries["attestation"].items():
@@ -144,7 +149,9 @@ def _securities(books: Books, entries: Entries) -> None:
 
 
 def _coupons(books: Books, entries: Entries) -> None:
-    """Load the state of coupons from a predecessor chain's entries into ``books``."""
+    """Load the coupons that are due or paid, and each account's holding on their record dates."""
+    # First record, from the present balances, each unpaid coupon whose record date has passed.
+    # Where the ledger saved a holding for that date, the third loop puts it in place.
     for (id_,), upcoming in entries["upcoming"].items():
         security = books.securities[id_]
         for number in range(upcoming.number, len(terms.periods(security.terms))):
@@ -156,9 +163,9 @@ def _coupons(books: Books, entries: Entries) -> None:
         paid = DueCoupon(stored.number, stored.record_date, {}, {}, SortedDict())
         coupon = books.securities[stored.series].coupons.setdefault(stored.number, paid)
         coupon.declared, coupon.last, coupon.is_over = True, stored.last, stored.paid_on is not None
-    for (id_, place, account), recorded in entries["recorded"].items():
-        if due := books.securities[id_].coupons.get(int(place)):
-            note = entries["income"].get((id_, place, account))
+    for (id_, coupon_number, account), recorded in entries["recorded"].items():
+        if due := books.securities[id_].coupons.get(int(coupon_number)):
+            note = entries["income"].get((id_, coupon_number, account))
             due.held[account], due.claims[account] = recorded.quantity, note.claims if note else 0
             due.orders[account] = _orders(note.orders if note else ())
     for security in books.securities.values():
@@ -166,6 +173,7 @@ def _coupons(books: Books, entries: Entries) -> None:
 
 
 def _trades(books: Books, entries: Entries) -> None:
+    """Load the open trades and the queued payments, in the order in which they were queued."""
     books.trade_ids.update(id_ for (id_,) in entries["dvp"])
     live = [stored for stored in entries["dvp"].values() if stored.status in LIVE]
     for stored in live:
@@ -247,6 +255,7 @@ def _auctions(books: Books, entries: Entries) -> None:
             price_e4=stored.price_e4,
             rate_e4=stored.rate_e4,
         )
+        # A higher price is a better bid, and so is a lower rate.
         worth = stored.price_e4 if stored.rate_e4 is None else -stored.rate_e4
         entry = BookEntry(
             stored.number, stored.dealer, stored.investor, bid, worth, stored.allotted
@@ -287,7 +296,8 @@ def _offers(books: Books, entries: Entries) -> None:
         offer.orders[account] = Placed(*astuple(placement))
         books.offers_of[account].append(id_)
         if offer.raised is not None:
-            # The ledger stores only the rank of the last order that is rounded up.
+            # Scaling down an oversubscribed offer rounds some orders up. The ledger stores only the
+            # rank of the last of them, but the audit needs their accounts.
             rank = stored.rank(account, placement.amount, offer.security.terms.denomination)
             if rank <= stored.last_raised:
                 offer.raised.add(account)

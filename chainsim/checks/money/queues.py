@@ -1,14 +1,18 @@
 """The audit's rules for queued payments and matched trades, which wait until they can settle.
 
-After each block's transactions, the ledger runs a settlement *cycle* of up to ``MAX_PASSES``
-passes. A *netting* in it settles exactly the largest set of payments that overdraws no payer, keeps
-each payer's order (urgent ones first, then by age), and that no freeze, bar, licence or pause
-forbids. A matched trade settles only if it could be accepted and settled at that moment. Nothing
-that could settle is left waiting, unless all passes are used (nodes/ledger/README.md, "Queues").
+The audit replays the ledger's receipts on its own copy of the state, the *books*. Its functions
+yield *objections*: reasons why the ledger should not have done what a receipt says.
 
-The functions yield *objections*: reasons why the ledger should not have done what a receipt says.
-For speed, an item that can't settle is not retried until a receipt changes what it waits for
-(``wake``).
+After each block's transactions, the ledger runs a settlement *cycle* of up to ``MAX_PASSES``
+passes. The audit requires the following (nodes/ledger/README.md, "Queues"):
+
+- A *netting* settles many payments at once. It must choose exactly the largest set that overdraws
+  no payer, keeps each payer's order (urgent ones first, then by age), and has no forbidden payment.
+- A matched trade settles only if it could be accepted and settled at that moment.
+- Nothing that could settle is left waiting, unless all passes are used.
+
+Retrying every item after every block would be slow. So a blocked item registers with an ``Alarms``
+for the event that could unblock it, and is retried only after ``wake`` has *rung* that event.
 """
 
 from __future__ import annotations
@@ -56,22 +60,21 @@ MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000
 MAX_WAITING_PER_CUSTODIAN: Final = 5_000
 OPEN_TO_CUSTOMERS: Final = 8_000
-"""From this length on, the queue takes nothing more from the customers of firms."""
+"""From this queue length on, only firms may add items, and their customers may not."""
 MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
 """The event that a business day opens."""
 _HEADROOM: Final = ("headroom",)
-"""With a series id, the event that a holding of the series, one of its limits or its halt
-changes."""
+"""(_HEADROOM, series id) is the event that the series' holdings, holding limits or halt change."""
 _NAMING_FIELDS: Final = ("account", "owner", "party", "subject")
-"""The transaction fields that name an account or party whose restraints may be lifted."""
+"""The fields that name whom a transaction concerns. It may unblock that party or account."""
 
 _TRIAL: Final = Receipt(0, SYSTEM_INDEX, "", 0, DVP_SETTLE, "")
 """A placeholder receipt for trying a settlement without changing the books."""
 
 
-def _take_place(step: AuditStep) -> Objections:
+def _admit_to_queue(step: AuditStep) -> Objections:
     """Count a new item in the queue; yield an objection if the sender has no room for it."""
     books = step.books
     length = len(books.payments) + len(books.matched)
@@ -88,24 +91,26 @@ def _take_place(step: AuditStep) -> Objections:
         books.entered[step.sender] += 1
 
 
-def _licensed(books: Books, party: str) -> Objections:
+def _check_licence(books: Books, party: str) -> Objections:
+    """Yield an objection if the exchange that ``party`` belongs to has no valid licence."""
     firm = books.exchange_of(books.party(party))
     if firm is not None and firm.licence != "LICENSED":
         yield Objection(RESTRAINTS, "settles for {}, though {} is {}", party, firm.id, firm.licence)
 
 
 def _restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
+    """Yield the reasons that forbid a payment or a leg of a trade, apart from a lack of funds."""
     source, target = books.account(order.source), books.account(order.target)
     yield from eligibility.verified(books, source, target)
     yield from eligibility.may_receive(books, target)
-    yield from _licensed(books, source.owner)
+    yield from _check_licence(books, source.owner)
     if books.is_frozen(source.id):
         paid = books.shown(order.amount.amount, order.amount.asset)
         frozen = books.describe_freeze(source.id)
         yield Objection(RESTRAINTS, "pays {} out of {}, which is {}", paid, source.id, frozen)
 
 
-def _names(books: Books, order: PaymentQueue | Leg) -> Iterator[str]:
+def _blocking_ids(books: Books, order: PaymentQueue | Leg) -> Iterator[str]:
     """Yield the ids of the accounts, owners and exchanges whose status can block a transfer."""
     for account in (books.account(order.source), books.account(order.target)):
         firms = books.keeper_of(account), books.exchange_of(books.party(account.owner))
@@ -120,9 +125,10 @@ def wake(step: AuditStep) -> None:
             books.trade_alarms.ring((_HEADROOM, posting.asset))
         if posting.partition == "free" and posting.delta > 0:
             key = (posting.account, posting.asset, "free")
-            books.lines.wake(key[:2])
+            books.lines.wake(key[:2])  # ``lines`` has each payer's queue of payments
             books.trade_alarms.ring(key, books.balances.get(key, 0))
         elif posting.delta < 0 and (account := books.accounts.get(posting.account)):
+            # A smaller holding may leave room under the series' maximum balance per holder.
             books.trade_alarms.ring((account.owner, posting.asset))
     if step.succeeded and isinstance(body, DayOpen):
         books.trade_alarms.ring(_TODAY, body.date.toordinal())
@@ -135,6 +141,7 @@ def wake(step: AuditStep) -> None:
 
 
 def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
+    """Audit a request to queue a payment, and queue it in the books if the ledger accepted it."""
     books = step.books
     source, target = books.account(body.source), books.account(body.target)
     id_ = body.id or f"{step.sender}#{books.entered[step.sender] + 1}"
@@ -150,7 +157,7 @@ def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
     yield from eligibility.travel_rule(
         books, body.source, body.target, body.amount, body.travel_hash
     )
-    yield from _take_place(step)
+    yield from _admit_to_queue(step)
     step.results["payment"] = id_
     if body.urgent:
         step.results["urgent"] = "true"
@@ -189,6 +196,7 @@ def _cancel(step: AuditStep, body: PaymentCancel) -> Objections:
 
 
 def _match(step: AuditStep, body: DvpMatch) -> Objections:
+    """Audit a counterparty's agreement to a proposed trade, which then waits in the queue."""
     books = step.books
     trade = books.trades.get(body.id)
     if trade is None or trade.accepted or trade.id in books.matched:
@@ -200,7 +208,7 @@ def _match(step: AuditStep, body: DvpMatch) -> Objections:
     for leg in trade.legs:
         yield from eligibility.verified(books, books.account(leg.source), books.account(leg.target))
         yield from eligibility.may_receive(books, books.account(leg.target))
-    yield from _take_place(step)
+    yield from _admit_to_queue(step)
     if step.succeeded:
         trade.accepted_on = books.today
         books.match_trade(trade, books.now_us, books.today or books.genesis.first_business_day)
@@ -223,16 +231,16 @@ def _settleable(books: Books) -> list[str]:
 def _largest_set(books: Books, ids: list[str]) -> list[str]:
     """The payments among ``ids`` that can settle together, without any that is forbidden now."""
     queues = defaultdict[Holding, list[tuple[str, PaymentQueue]]](list)
-    closed: set[Holding] = set()
+    blocked: set[Holding] = set()  # payers with a blocked payment, which blocks their later ones
     income, outgo = Counter[Holding](), Counter[Holding]()
     for id_ in ids:
         payment = books.payments[id_]
         order, payer, asset = payment.order, payment.holding, payment.order.amount.asset
-        if payer in closed or _is_overdue(books, payment):
-            closed.add(payer)
+        if payer in blocked or _is_overdue(books, payment):
+            blocked.add(payer)
         elif any(_restraints(books, order)):
-            closed.add(payer)
-            books.payment_alarms.wait_for(id_, _names(books, order))
+            blocked.add(payer)
+            books.payment_alarms.wait_for(id_, _blocking_ids(books, order))
         else:
             queues[payer].append((id_, order))
             outgo[payer] += order.amount.amount
@@ -257,7 +265,7 @@ def _settle_trade(step: AuditStep, trade: Trade) -> Objections:
         yield Objection(AUTHORITY, "not allowed while the ledger is paused")
     yield from dvp.reserve(step, trade)
     for party in (trade.proposer, trade.counterparty):
-        yield from _licensed(books, party)
+        yield from _check_licence(books, party)
     yield from dvp.deliver(step, trade)
     since_us, _ = books.matched[trade.id]
     step.results["queued_us"] = books.now_us - since_us
@@ -277,7 +285,9 @@ def _put_to_sleep(books: Books, trade: Trade) -> bool:
         if books.balances.get(key, 0) < leg.amount.amount:
             alarms.wait_until(trade.id, key, leg.amount.amount)
             return True
-    events: list[Hashable] = [name for leg in trade.legs for name in _names(books, leg)]
+    # The trade is due and funded, so only a rule can block it: one on its parties, or one of the
+    # series. Wait for every event that could lift such a rule.
+    events: list[Hashable] = [name for leg in trade.legs for name in _blocking_ids(books, leg)]
     if not any(any(_restraints(books, leg)) for leg in trade.legs):
         seller, buyer = (books.account(leg.source).owner for leg in trade.legs)
         trial, sold = AuditStep(books, _TRIAL, None), trade.delivery.amount
@@ -325,6 +335,7 @@ class Cycle:
             yield Objection(step.judged_by, str(missing))
 
     def _net(self, step: AuditStep) -> None:
+        """Expect a netting's receipt to post exactly the payments that can settle now."""
         ids = _settleable(self._books)
         self._netted.update(ids)
         step.results["payments"] = len(ids)
@@ -344,6 +355,7 @@ class Cycle:
                 yield Objection(REFUSALS, "{} waits, though no rule forbids its settlement", id_)
 
     def _ready_trades(self) -> Iterator[str]:
+        """Yield the ids of the waiting trades that could settle now."""
         books = self._books
         if books.paused_since_us is not None:
             return

@@ -68,6 +68,8 @@ def term(series: Series, name: str) -> Any:
     """The series' value of convention ``name``, or else the default for its instrument type."""
     if (stated := getattr(series.terms, name, None)) is not None and stated is not UNSET:
         return stated
+    # Two defaults depend on other terms: an auction that sets the coupon has a uniform price, and
+    # otherwise a bond with a rate of 0 is a zero-coupon bond.
     if getattr(series.terms, "bids", None) == "coupon":
         if name == "pricing":
             return "uniform"
@@ -153,7 +155,8 @@ def _months_later(day: date, months: int, month_end: bool = False) -> date:
 
 
 def _has_whole_tenor(series: Series) -> bool:
-    """Whether the series must run for whole years (or weeks, for "mtb"), with no odd period."""
+    """Whether the series must run for whole years (or weeks, for "mtb"). Pakistan's instruments
+    must, unless their terms state a stub (an irregular coupon period) or a first coupon date."""
     is_free = getattr(series.terms, "stub", None) or term(series, "first_coupon_date")
     return series.instrument in ("pib", "sukuk", "mtb") and not is_free
 
@@ -171,10 +174,11 @@ def _grid(series: Series, start: date, sign: int) -> set[date]:
 
 @lru_cache(maxsize=1 << 10)
 def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
-    """The dates that delimit the coupon periods, and the irregular periods (stubs).
+    """Return the dates that delimit the coupon periods, and a dict of the irregular periods
+    (stubs).
 
-    The latter map a period's number to the direction in which its notional regular dates are
-    counted: 1 forwards from its start, -1 backwards from its end.
+    Interest in a stub is computed from *notional* regular periods. The dict maps a stub's number to
+    the direction in which those are counted: 1 forwards from its start, -1 backwards from its end.
     """
     issue, maturity, stub = series.issue_date, series.maturity_date, term(series, "stub")
     first = term(series, "first_coupon_date")
@@ -184,12 +188,14 @@ def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
     start, end, sign = (begin, maturity, 1) if at_end else (maturity, begin, -1)
     grid = _grid(series, start, sign)
     inner = sorted(day for day in grid if begin < day < maturity)
+    # There is no stub if stepping from ``start`` lands exactly on the series' other end.
     is_whole = _has_whole_tenor(series) and series.instrument != "mtb"
     is_regular = is_whole or end in (*grid, _step(series, [start, *inner[::sign]][-1], sign))
     if not is_regular and stub == ("long-last" if at_end else "long-first"):
         inner = inner[:-1] if at_end else inner[1:]  # a long stub absorbs its neighbour
     dates = tuple(sorted({issue, begin, *inner, maturity}))
     irregular = {} if is_regular else {len(dates) - 1 if at_end else 1: sign}
+    # With a stated first coupon date, the first period may be a stub as well.
     if first and issue != _step(series, start, -1 if at_end else 1 - len(dates)):
         irregular[1] = -1
     return dates, irregular
@@ -216,6 +222,7 @@ def _years(series: Series, basis: str, number: int, start: date, end: date) -> F
     if basis in ("ACT/365", "ACT/360"):
         return Fraction((end - start).days, int(basis[4:]))
     if basis.startswith("30"):
+        # The 31st may count as the 30th.
         cut = end.day == 31 and (start.day >= 30 or basis == "30E/360")
         months = 12 * (end.year - start.year) + end.month - start.month
         return Fraction(30 * months + end.day - cut - min(30, start.day), 360)
@@ -249,6 +256,7 @@ def coupon_rate(series: Series, number: int) -> Fraction:
     start, end = periods(series)[number - 1 : number + 1]
     if not term(series, "equal_coupons"):
         return _interest(series, number, start, end)
+    # With equal coupons, each full regular period pays the same, whatever its number of days.
     share = Fraction(0)
     for regular in _notional(series, number):
         part = max(start, regular[0]), min(end, regular[1])
@@ -257,7 +265,8 @@ def coupon_rate(series: Series, number: int) -> Fraction:
 
 
 def accrued(series: Series, day: date, skipped: int = 0) -> Fraction:
-    """Interest accrued on ``day`` as a share of face value; negative if coupons are ``skipped``."""
+    """Interest accrued on ``day`` as a share of face value. It is negative if the buyer misses the
+    next ``skipped`` coupons (ex-coupon)."""
     dates = periods(series)
     if len(dates) == 1:
         return Fraction(0)
@@ -272,7 +281,8 @@ class Pricer:
     """Converts between clean prices (10^-4) and annual yields (0.07 is 7 %) on one day."""
 
     def __init__(self, series: Series, day: date, skipped: int = 0, exact: bool = False) -> None:
-        """With ``exact``, a price from a simple yield is rounded only if the series demands it."""
+        """``skipped`` is the number of coupons that the buyer misses. With ``exact``, a price from
+        a simple yield is rounded only if the series states its ``price_decimals``."""
         self._basis: Final = term(series, "yield_basis")
         self._frequency: Final = term(series, "frequency")
         self._tick: Final = Fraction(10_000, 10 ** term(series, "price_decimals"))
@@ -283,17 +293,19 @@ class Pricer:
         """The share of face value that a simple yield discounts."""
         self._flows: Final[list[tuple[float, float]]] = []
         """(years from the day, share of face value); empty unless the yield is compounded."""
-        count = term(series, "yield_day_count") or term(series, "day_count")
+        day_count = term(series, "yield_day_count") or term(series, "day_count")
         if self._basis != "compound":
-            self._years = _years(series, count, 0, day, series.maturity_date)
+            self._years = _years(series, day_count, 0, day, series.maturity_date)
             return
         dates = _bounds(series)[0]
         first = bisect_right(dates, day)
-        self._years = -_years(series, count, first, dates[first - 1], day)
+        self._years = -_years(series, day_count, first, dates[first - 1], day)
         for number in range(first, len(dates)):
-            self._years += _years(series, count, number, dates[number - 1], dates[number])
+            self._years += _years(series, day_count, number, dates[number - 1], dates[number])
             if first + skipped <= number < len(periods(series)):
                 self._flows.append((float(self._years), float(coupon_rate(series, number))))
+        # Add the redemption. But in the last period a series may use a simple yield, which
+        # discounts the redemption and the last coupon together.
         if first < len(dates) - 1 or term(series, "last_period_yield") == "compound":
             self._flows.append((float(self._years), 1.0))
         elif self._flows:
@@ -365,6 +377,7 @@ def _is_valid_coupon(series: Series) -> bool:
 
 
 def _are_valid_conventions(series: Series) -> bool:
+    """Whether the conventions that a series states are consistent with each other."""
     kind, numbers = (
         term(series, "coupon_type"),
         [fixing.number for fixing in term(series, "fixings")],
@@ -377,6 +390,7 @@ def _are_valid_conventions(series: Series) -> bool:
         and not (kind == "zero" and (first or term(series, "equal_coupons")))
         and "compound" in (term(series, "yield_basis"), term(series, "last_period_yield"))
         and (kind == "floating" or not (numbers or term(series, "spread_e4")))
+        # The fixings are for existing periods, in order and without duplicates.
         and numbers == [number for number in range(len(periods(series))) if number in numbers]
         and (term(series, "yield_basis") == "compound" or (kind == "zero" and "ICMA" not in count))
         and not (is_set_by_bids and term(series, "pricing") == "multiple")

@@ -1,20 +1,24 @@
-"""The PBFT specification's liveness rules: what a validator must do after repeated requests.
+"""Checks PBFT's liveness rules: a validator that is asked again and again must finally act.
 
-A *reminder* is an intact message of an honest node that a validator processed and that requires an
-action, its *duty*. The duty is missed after ``REMINDERS`` reminders without the action. A reminder
-counts only if, since the last one that counted,
+For example, a peer's STATUS (its periodic heartbeat) may keep saying that it lacks a NEW-VIEW. Each
+such message is a *reminder*, and sending the NEW-VIEW is the validator's *duty*. A duty is missed
+after ``REMINDERS`` reminders without the action. Counting reminders, not time, means that pauses,
+queues and slow machines can't cause a false alarm.
 
-- half a status interval (the period of the STATUS heartbeat) has passed on the validator's own
-  clock, which is the rate limit of rule 32, and
-- the writes pending then have become durable, so that an answer would have been sent (rule 23).
+A reminder must come intact from an honest node, and the validator must have processed it. After one
+has counted, the next counts only once the validator could have answered:
 
-The simulator's time plays no part, so pauses, queues and slow machines cannot cause a miss. Each
-``owes_`` function takes one reminder and describes the missed duty, or returns "". The rule numbers
-refer to consensus/pbft/README.md. A validator's ``place`` is (epoch, view, whether it is active).
+- Half a STATUS interval has passed on its own clock, since rule 32 limits the rate of answers.
+- The writes that were pending at the last reminder are durable, since answers wait for that (rule
+  23).
 
-Rule 16 allows n-f-1 more reminders, because members answer in turns. No duty applies during state
-transfer, or with more than f Byzantine validators; a restart resets the counts.
-``chainsim.checks.conformance.reminders`` finds the reminders in the trace.
+Each ``owes_`` function takes one reminder, and describes the missed duty or returns "". No duty
+applies during state transfer, or with more than f Byzantine validators; a restart resets the
+counts. ``chainsim.checks.conformance.reminders`` finds the reminders in the trace.
+
+Rule numbers refer to consensus/pbft/README.md. A validator's ``place`` is (epoch, view, whether the
+view is active), ``left`` is the (epoch, view) of its last VIEW-CHANGE, and an *era* is an epoch's
+validator set.
 """
 
 from __future__ import annotations
@@ -86,7 +90,8 @@ def owes_new_view(
     facts: Facts, node: Validator, asker: str, view: int, executed: int, now: Moment
 ) -> str:
     """Rule 16: a validator in an active view must send the NEW-VIEW to a peer that is stuck at
-    ``executed``, waiting for ``view``. Members take turns: f+1 answer each STATUS (rule 17)."""
+    ``executed``, waiting for ``view``. Only f+1 members answer each STATUS, in turns (rule 17), so
+    n-f-1 more reminders are allowed."""
     place = node.place
     if place is None or not place[2] or not 0 < view <= place[1]:
         return ""
@@ -140,8 +145,9 @@ def owes_forwarding(facts: Facts, node: Validator, client: str, now: Moment) -> 
 
 
 def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
-    """The validator's (epoch, view, active). After a restart it follows from the last VIEW-CHANGE,
-    which is durable (rule 16), unless a later view or epoch has begun."""
+    """The validator's (epoch, view, active). After a restart, ``place`` is None. The validator then
+    still waits for the view of its last VIEW-CHANGE, which is on disk (rule 16), unless a later
+    view or epoch has begun."""
     if node.place is None and node.left > max(node.entered):
         return (*node.left, False) if node.left[0] == facts.eras[-1].epoch else None
     return node.place

@@ -24,6 +24,7 @@ class Accusations(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         protocol = context.protocol
+        # The message types for which ``Signed`` records are wanted: proposals and view changes.
         self.names = (protocol.proposal.TYPE, *(kind.TYPE for kind in protocol.changes[:1]))
         self._culprits: dict[NodeId, None] = {}
         """The validators that honest ones have accused, as an ordered set."""

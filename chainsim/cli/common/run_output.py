@@ -32,8 +32,8 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
     brief = options.is_brief()
     if not options.is_verbose():
-        # An expectation that a change of the scenario has set aside is shown only if the run
-        # missed some of it. Other expectations leave ``missed_keys`` unset.
+        # An expectation is set aside if the user changed the scenario, for example with ``--set``.
+        # Hide those that the run met anyway: only they have an empty ``missed_keys``.
         lines = tuple(line for line in summary.expectations if line.missed_keys != ())
         summary = replace(summary, expectations=lines)
     steps = _steps(summary, MAX_COMMANDS if brief else 0)
@@ -44,9 +44,10 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
 
 def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
-    """The suggested commands: ``show``, then the ``limit`` main other ones (0 means all)."""
+    """The commands to suggest: ``show``, then the ``limit`` most important others (0 means all)."""
     steps = next_steps(summary)
-    if not steps or summary.schedule:  # a protocol that ran alone has no chain
+    # A run with a ``schedule`` is one of the protocol alone, which has no chain to browse.
+    if not steps or summary.schedule:
         return steps[-limit:]
     folder = shell.quote(summary.run_dir)
     if not limit:

@@ -1,8 +1,9 @@
 """``chainsim forensics``: identifies the validators that caused a fork, and writes evidence.
 
-The proofs come from the signed messages in the honest validators' logs. Unless the run has stored
-what those logs show, it is replayed. If the replay *diverges* from the recording, the recorded
-*milestones* (protocol steps, such as a commit) stand in for the logs.
+The proofs come from the signed messages in the honest validators' logs. A forked run has saved the
+findings from those logs; any other run is replayed to rebuild them. A replay can *diverge* (differ
+from the recording), for example if the code has changed. Forks are then found from the *milestones*
+in the recorded trace, which are protocol steps such as a commit.
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ def command(run: str, as_json: bool) -> int:
 
 
 def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
-    """``lost_code`` says which of the user's code is missing or has changed; usually empty."""
+    """Finds the forks and proofs, saves and prints them, and returns the exit code. ``lost_code``
+    describes user code that is missing or has changed since the run; usually it is empty."""
     from chainsim.cli.common.progress import watching
     from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
@@ -129,6 +131,7 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
+    """Prints the forks, the culprits and their evidence files, as JSON or as text."""
     from chainsim.support.text.prose import sentences
     from chainsim.trace.unsafe_quorum import NOT_GUILTY, unsafe_quorum
 

@@ -20,7 +20,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 
 MAX_SERIES: Final = 5
-"""A programme with more series is shown by class."""
+"""The table has a row for each series up to this many series, and a row for each class beyond."""
 
 
 class Register:
@@ -57,7 +57,7 @@ class Register:
         return len({(token.unit, self.series[token.id].metal) for token in tokens}) == 1
 
     def held(self, party: str, tokens: list[Token]) -> list[int]:
-        """A party's holdings of those tokens of which it has any."""
+        """A party's balance of each of ``tokens``, leaving out those that it has no entry for."""
         holdings = self.holdings[party]
         return [holdings[token.id] for token in tokens if token.id in holdings]
 
@@ -69,6 +69,7 @@ class RegisterReader:
     def __init__(self) -> None:
         self._register: Register | None = None
         self._source: object = None
+        """Identifies the chain behind the register: (count of the run's restarts, its branch)."""
         self._statements: list[StockStatement] = []
         """The vaults' statements up to the register's block."""
 
@@ -77,7 +78,8 @@ class RegisterReader:
         ledger = run.ledger(without=fork.left_out if fork else ())
         source = run.executions, fork.measured if fork else ()
         if self._register and self._source == source:
-            # A crash of the validators that are ahead takes back nothing that was final.
+            # The best ledger can be lower than before, if the leading validators have crashed.
+            # Their blocks are still final, so keep the register.
             is_newer = ledger is not None and ledger.height > self._register.programme.height
             if not is_newer:
                 return self._register

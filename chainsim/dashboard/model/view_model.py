@@ -61,13 +61,13 @@ class ViewModel:
     def __init__(self, info: RunInfo, log: RequestLog, context: CheckContext) -> None:
         self.info = info
         self.history: Final = log.history
-        self._copies: Final = log.copies
+        self._duplicates: Final = log.copies
         """The positions in the chain of requests that repeat an earlier one."""
         self._requests: Final = log
         self._plan: Final = context.plan
         self._licences: Final = LicenceChanges()
         self._announced = 0
-        """The number of changes of the validator set that the event log has."""
+        """The number of changes of the validator set that have been logged so far."""
         self.catching_up: set[NodeId] = set()
         """The admitted validators that can't vote yet."""
         self.candidates: Final = log.candidates
@@ -87,13 +87,15 @@ class ViewModel:
             Subjects.of(context.genesis) if context.genesis else Subjects(Units())
         )
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
+        """The most recent records of all kinds."""
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
+        """The most recent important records."""
         self.receipts: Final[deque[notices.Business]] = deque(maxlen=NEWS_KEPT)
         self.milestones: Final[list[Accused | notices.Notice]] = []
         """The first proof against each validator, changes of the validator set, and halts."""
         self.doubted: Sequence = 0
-        """The height of the last vault statement; 0 until one may have reported too little
-        stock."""
+        """Tells the panels when to look for shortfalls in the vaults that back commodity tokens. It
+        is 0 until a vault may have reported one, and then the height of the last stock report."""
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -163,10 +165,12 @@ class ViewModel:
         change = self.history.change_of(record)
         if change is not None:
             nodes_so_far = change.entered if is_entered else change.callers
-            (self._mark_notable if nodes_so_far == {record.node} else self.news.append)(record)
+            is_first = nodes_so_far == {record.node}
+            (self._mark_notable if is_first else self.news.append)(record)
 
     def _on_epoch(self, record: Reached) -> None:
-        """Announces a new validator set when the first node enters it, and when a newcomer does."""
+        """Logs a new validator set when the first node enters it, and each newcomer that has caught
+        up."""
         changes = list(reconfigurations(self.history))
         for change in changes[self._announced :]:
             self.milestones.append(notices.of_seats(change, self.info))
@@ -180,7 +184,8 @@ class ViewModel:
         self.catching_up = behind
 
     def _announce_licences(self, at_us: int, block: Block) -> None:
-        """Logs a block's changes of licence. A later stage of a change replaces the earlier one."""
+        """Logs a block's changes of licence. If a change takes several transactions, the entry for
+        the latest one replaces the entry for the one before."""
         for receipt, body in licence_steps(block):
             index = self._requests.step_of(block.batch.requests[receipt.index].digest)
             step = None if index is None else self._plan[index]
@@ -205,8 +210,8 @@ class ViewModel:
         view = refused = 0
         if block is not None:
             view = block.certificate.view
-            refused = refusals_in(block, self._copies)
-            self.money.on_block(block, self._copies)
+            refused = refusals_in(block, self._duplicates)
+            self.money.on_block(block, self._duplicates)
             self.subjects.learn_block(block)
             self._keep_receipts(record.at_us, block)
             self._announce_licences(record.at_us, block)
@@ -233,7 +238,7 @@ class ViewModel:
                 series = dict(receipt.data)["series"]
                 text = f"{series} {HALTS[receipt.type]}"
                 self.milestones.append(notices.Notice(at_us, "", text, series))
-            # An attestation that the ledger accepts covers the supply.
+            # The ledger accepts an attestation only if the stock suffices, so it is no shortfall.
             is_covered = (receipt.type, receipt.code) == ("VAULT_ATTEST", OK)
             if receipt.type in STATEMENT_TYPES and (self.doubted or not is_covered):
                 self.doubted = self.height
@@ -245,11 +250,11 @@ class ViewModel:
             if not receipt.client:
                 self.receipts.append(notices.Business(at_us, "", receipt))
             elif (receipt.type, receipt.code) == ("PRICE_FIX", E_DUP):
-                continue  # An issue goes on at the day's existing price.
+                continue  # Harmless: the day's price was fixed already, and the issue uses that.
             elif receipt.postings or receipt.code != OK or limit_lapses(receipt.data):
                 operation = block.batch.requests[receipt.index].operation
                 # A probe is an empty transaction that only tests the network.
-                if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
+                if operation != PROBE and (receipt.height, receipt.index) not in self._duplicates:
                     self.receipts.append(notices.Business(at_us, "", receipt, operation))
                     if receipt.code != OK:
                         self.news.append(self.receipts[-1])

@@ -1,9 +1,12 @@
 """Shortens a failing schedule by replacing its end with what a healthy network would do.
 
-A schedule lists the steps (deliveries, time-outs, restarts) of a run of the protocol alone, which a
-``Kernel`` executes. In a fork, two nodes decide different values. Once that is certain, the search
-may still disturb the run for many rounds. Those rounds can't be deleted, because the second
-decision builds on them. But a healthy network reaches that decision sooner.
+A *schedule* lists the steps (deliveries, time-outs, restarts) of a run of the protocol alone, which
+a ``Kernel`` executes. This module shrinks schedules that end in a fork, where two nodes decide
+different values.
+
+After the first decision, a random schedule often has many rounds of noise before the second. They
+can't simply be deleted, because the second decision builds on their messages. But if the network
+becomes healthy instead, the other nodes often reach a conflicting decision in fewer steps.
 """
 
 from __future__ import annotations
@@ -27,8 +30,8 @@ EVENTS_PER_LINK: Final = 15
 
 
 def healthy_endings(scenario: Scenario) -> Iterator[Scenario]:
-    """Yield runs that fail and end healthily, those with the fewest old steps first. The node
-    that decided first stays cut off."""
+    """Yield variants of the scenario that still fork, but end with a healthy network. Those that
+    keep the fewest original steps come first. The node that decided first stays cut off."""
     kernel = run_steps(scenario, recovers=False).kernel
     if not (kernel.judge.height and kernel.first_decisions):
         return
@@ -37,24 +40,26 @@ def healthy_endings(scenario: Scenario) -> Iterator[Scenario]:
         min(kernel.judge.height, len(kernel.first_decisions)) - 1
     ]
     steps = steps_of(scenario)
+    # ``before`` gets the steps on which that decision depends, and ``after`` all the others.
     needed = StepOrder(kernel).needed_for(deciding_step)
     before = [step for place, step in enumerate(steps) if place in needed]
     after = [step for place, step in enumerate(steps) if place not in needed]
-    # Try to hand over to the healthy network at the start of each phase after that decision.
+    # Try to cut the schedule wherever a new phase (message type and round) begins in ``after``.
     phases = set()
     for cut, step in enumerate(after):
         phase = (step.message.type, step.message.round) if isinstance(step, Deliver) else step
         if phase not in phases:
             phases.add(phase)
             nodes = [*dict.fromkeys(later.node for later in reversed(after[cut:]))]
-            if ended := _ended(scenario, (*before, *after[:cut]), first_decider.id, nodes):
+            kept = (*before, *after[:cut])
+            if ended := _end_healthily(scenario, kept, first_decider.id, nodes):
                 yield ended
 
 
-def _ended(
-    scenario: Scenario, steps: tuple[Step, ...], keeper: str, nodes: list[str]
+def _end_healthily(
+    scenario: Scenario, steps: tuple[Step, ...], cut_off: str, nodes: list[str]
 ) -> Scenario | None:
-    """Replay ``steps``, then let a healthy network go on without the node ``keeper``.
+    """Replay ``steps``, then let a healthy network go on without the node ``cut_off``.
 
     Returns the resulting scenario if it still fails. A Byzantine validator may run as two copies
     (twins), of which only the one that comes first in ``nodes`` goes on.
@@ -70,7 +75,7 @@ def _ended(
         network.forget_messages(keep=sum(message.step == last_step for message in kernel.sent))
         for name in (*nodes, *kernel.ids):
             process = kernel.processes[name]
-            if process.id != keeper and not network.copies[process.id]:
+            if process.id != cut_off and not network.copies[process.id]:
                 network.resume(process)
         network.max_events = kernel.events + EVENTS_PER_LINK * len(kernel.ids) ** 2
         network.run()

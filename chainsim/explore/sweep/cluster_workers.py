@@ -93,9 +93,9 @@ class ClusterWorkers(Executor):
         except Exception as error:  # dask raises various types on a lost connection
             raise BrokenExecutor(self._fail_all(self._no_scheduler())) from error
         self._calls[future] = _Call(arguments, remote, self._workers)
-        remote.add_done_callback(lambda done: self._done(future, done))
+        remote.add_done_callback(lambda done: self._on_remote_done(future, done))
 
-    def _done(self, future: Future[Any], remote: Future[Any]) -> None:
+    def _on_remote_done(self, future: Future[Any], remote: Future[Any]) -> None:
         """Pass the result of the cluster's future on to the one that ``submit`` returned."""
         with self._lock:
             call = self._calls.get(future)

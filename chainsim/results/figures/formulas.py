@@ -4,8 +4,9 @@
 formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
 
-Every wait and delay counts from ``RequestRow.start_us``. An *open* request has no result yet, an
-*obligation* is a payment that is owed, such as a coupon, and *ppm* means parts per million.
+An *open* request has no result yet, and an *obligation* is a payment that is owed, such as a
+coupon. *Credit* requests borrow or repay intraday credit, and are left out of the waiting times.
+The *baseline* is the same run without faults, and *ppm* means parts per million.
 ``tests/properties/test_exported_figures.py`` recomputes the figures from the exported tables.
 """
 
@@ -34,7 +35,7 @@ RECOVERIES_PER_DAY: Final = 12
 
 
 class AtLeast(NamedTuple):
-    """A figure known only by a lower bound, and perhaps an upper one, as a wait hadn't ended."""
+    """A lower bound on a figure, because a wait hadn't ended; ``at_most`` is an upper bound."""
 
     value: int
     at_most: int | None = None
@@ -88,6 +89,7 @@ def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int,
 
 
 def _finality(percent: int, tables: Tables) -> Value:
+    """A percentile of the time until a transaction is final."""
     requests = tables.requests
     so_far = ((requests.finality_us(row), requests.later_us(row)) for row in requests.open)
     waiting = [(wait_us, later_us) for wait_us, later_us in so_far if wait_us is not None]
@@ -95,6 +97,7 @@ def _finality(percent: int, tables: Tables) -> Value:
 
 
 def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
+    """A percentile of the requests' waiting times, together with the further waits ``also_us``."""
     requests = tables.requests
     business = (row for row in requests.open if not row.is_credit)
     waiting = [(requests.wait_us(row), requests.later_us(row)) for row in business]
@@ -102,8 +105,7 @@ def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
 
 
 def _longest_wait(tables: Tables) -> Value:
-    """The longest wait of any request except for credit, even one that will never get a
-    result."""
+    """The longest wait of any request, including refused ones, which never get a result."""
     requests = tables.requests
     refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
     return _wait(100, tables, map(requests.wait_us, refused))
@@ -119,12 +121,12 @@ def _mean_finality(tables: Tables) -> Value:
 # Rates
 
 MIN_VERB_GAP_US: Final = 10
-"""Verbs without a time are planned a few microseconds apart, only to keep their order. Below this
-mean gap they count as due at once, and so have no rate."""
+"""Scenario actions (*verbs*) without a time are planned microseconds apart, only to keep their
+order. If the mean gap is below this, the requests count as simultaneous, and have no rate."""
 
 
-def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
-    """The hourly rate at which requests reached a stage, whose time ``step`` returns.
+def _rate(time_of: Callable[[RequestRow], int | None], tables: Tables) -> Value:
+    """The hourly rate at which requests were due, sent or final; ``time_of`` reads that time.
 
     The period runs from the first planned request to the last activity, or to the end of the run if
     a request is still pending. Only business days count or, if there are opening hours, only those.
@@ -133,15 +135,15 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     rows = [row for row in requests.rows if row.due_us in counted]
     if len(rows) < 2:
         return None
-    times_us = [at_us for at_us in map(step, rows) if at_us is not None]
-    is_behind = any(row.open and step(row) is None for row in rows)
-    last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
+    times_us = [at_us for at_us in map(time_of, rows) if at_us is not None]
+    is_behind = any(row.open and time_of(row) is None for row in rows)
+    last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us if is_behind else 0)
     span_us = counted.within(rows[0].due_us, last_us)
     if span_us < MIN_VERB_GAP_US * len(rows) and any(row.plan and row.plan.verb for row in rows):
         return None
     # Counting the intervals between requests gives a steady load exactly its own rate.
-    steps = max(0, sum(at_us in counted for at_us in times_us) - 1)
-    return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
+    intervals = max(0, sum(at_us in counted for at_us in times_us) - 1)
+    return Fraction(intervals * HOUR_US, span_us) if span_us > 0 else None
 
 
 def _against_baseline(name: str, tables: Tables) -> Value:
@@ -162,7 +164,8 @@ def _throughput_against_baseline(tables: Tables) -> Value:
     """The throughput relative to the run without faults, in ppm.
 
     If days last 24 hours, this compares the numbers of planned transactions that became final on
-    their own day. A rate would leave out nights, so a longer outage could raise it.
+    their own day. Rates would mislead there: they don't count nights, so a longer outage could
+    give a higher rate.
     """
     if tables.baseline is None or tables.value_date.day_us != CLOCK_DAY_US:
         return _against_baseline("throughput", tables)
@@ -194,6 +197,8 @@ def _share(*states: State) -> Formula:
 
 
 def _time_down(service: Service) -> Value:
+    """The total time without service. It is only bounded if an outage outlasts the run, or if some
+    downtime is presumed but was not observed."""
     down_us = service.time_us(*OUTAGE_STATES)
     rest_us = service.presumed_us or 0
     if service.periods[-1].state in OUTAGE_STATES:
@@ -225,10 +230,11 @@ def _longest_delay(tables: Tables) -> Value:
     delays_us = [row.delay_us for row in tables.obligations if row.delay_us is not None]
     if not delays_us:
         return None
-    return AtLeast(max(delays_us)) if _obligations(tables, "unpaid") else max(delays_us)
+    return AtLeast(max(delays_us)) if _count_obligations(tables, "unpaid") else max(delays_us)
 
 
 def _by_value_date(tables: Tables) -> Value:
+    """The share (ppm) of payments final by their value date; bounds while some are undecided."""
     counts = tables.value_date
     if not (total := counts.total + counts.waiting):
         return None
@@ -239,12 +245,13 @@ def _by_value_date(tables: Tables) -> Value:
 
 
 def _lowest_backing(tables: Tables) -> Value:
+    """The lowest share (ppm) of a commodity token's supply that its vault's stock covered."""
     if tables.shortfalls is None:
         return None
     return min((shortfall.lowest.backed_ppm for shortfall in tables.shortfalls), default=PPM)
 
 
-def _findings(check: str, category: str, tables: Tables) -> Value:
+def _count_findings(check: str, category: str, tables: Tables) -> Value:
     """The number of a check's findings in a category, or in all if that is empty."""
     findings = (
         finding for result in tables.checks if result.name == check for finding in result.findings
@@ -252,7 +259,7 @@ def _findings(check: str, category: str, tables: Tables) -> Value:
     return sum(category in ("", finding.category) for finding in findings)
 
 
-def _obligations(tables: Tables, outcome: Outcome) -> int:
+def _count_obligations(tables: Tables, outcome: Outcome) -> int:
     return sum(len(row.amounts) for row in tables.obligations if row.outcome == outcome)
 
 
@@ -302,19 +309,19 @@ FORMULAS: Final[dict[str, Formula]] = {
         missed.count if (missed := t.value_date.missed_close) else None
     ),
     "late_coupon_days": _late_coupon_days,
-    "obligations_unpaid": lambda t: _obligations(t, "unpaid"),
-    "obligations_failed": lambda t: _obligations(t, "failed"),
-    "obligations_late": lambda t: _obligations(t, "late"),
+    "obligations_unpaid": lambda t: _count_obligations(t, "unpaid"),
+    "obligations_failed": lambda t: _count_obligations(t, "failed"),
+    "obligations_late": lambda t: _count_obligations(t, "late"),
     "obligations_delayed": _delayed_obligations,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
         row.kind == "trade" and row.settled_us is not None for row in t.obligations
     ),
     "lowest_share_backed_ppm": _lowest_backing,
-    "reverted_blocks": partial(_findings, "agreement", ""),
-    "half_settled_dvps": partial(_findings, "delivery-versus-payment", HALF),
-    "stranded_reservations": partial(_findings, "delivery-versus-payment", STRANDED),
-    "unlicensed_acts": partial(_findings, "authority", ""),
+    "reverted_blocks": partial(_count_findings, "agreement", ""),
+    "half_settled_dvps": partial(_count_findings, "delivery-versus-payment", HALF),
+    "stranded_reservations": partial(_count_findings, "delivery-versus-payment", STRANDED),
+    "unlicensed_acts": partial(_count_findings, "authority", ""),
     "height": lambda t: t.height,
     "virtual_time": lambda t: t.end_us or t.requests.end_us,
     "view": lambda t: max((status.view for status in t.nodes.values()), default=0),

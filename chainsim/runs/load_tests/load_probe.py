@@ -1,12 +1,12 @@
 """Simulates a constant-rate load for longer than a run did, to tell whether the network keeps up.
 
-A *probe* is such a further simulation, without checks or results. It judges the load up to a first
-point in time, then up to one twice as far, and so on, and ends as soon as one of these prefixes
-falls behind. A mild overload can pass once by chance, so "keeps up" needs two prefixes in a row, or
-the whole load.
+A short load test may end before an overload shows. A *probe* is a second simulation of the same
+load, lengthened to about 60 s or 10,000 requests, without checks or output. To save time, it judges
+growing *prefixes* of the load: the first 5 s, say, then 10 s, then 20 s. It stops at the first
+prefix in which the network falls behind. A mild overload can pass once by chance, so "keeps up"
+needs two prefixes in a row, or the whole load.
 
-The load lasts up to about 60 s or 10,000 requests, and has only the faults that began before the
-recorded load's last result. Real, live and interrupted runs get no probe, and a replay keeps the
+Runs of real processes, runs in the dashboard and interrupted runs get no probe. A replay keeps the
 recorded verdict.
 """
 
@@ -44,21 +44,24 @@ OnProgress = Callable[[Progress], None] | None
 def with_probe(
     scenario: Scenario, requests: Requests, loads: Sequence[ServedLoad], progress: OnProgress
 ) -> Sequence[ServedLoad]:
-    """The ``loads`` of a finished load test. If the first was too short to judge, or fell behind
-    without a fault to explain it, a probe gives its verdict, its rate and its bottleneck."""
+    """Returns the ``loads`` of a finished load test, with a probe's findings where they are needed.
+
+    Only the first load is probed, and only if it was too short to judge, or fell behind without a
+    fault to explain it. The probe then supplies its verdict, its rate and its bottleneck.
+    """
     tested, *others = loads
     if tested.needs_us is None and tested.metered_us is None:
         return loads
-    # A fault that the recorded load never met must not decide its verdict.
+    # The probe has only the faults that began before the recorded load's last result.
     tested_rows = (row for row in requests.rows if row.workload == tested.workload)
     drained_us = max(map(requests.ended_us, tested_rows), default=0)
-    met = [line for line in requests.history.faults if line.began and line.from_us < drained_us]
-    changes_us = fault_changes_us(scenario, met)
-    faults = tuple(scenario.faults[index] for index in sorted({line.index for line in met}))
+    begun = [row for row in requests.history.faults if row.began and row.from_us < drained_us]
+    changes_us = fault_changes_us(scenario, begun)
+    faults = tuple(scenario.faults[index] for index in sorted({row.index for row in begun}))
     load = steady_load(replace(scenario, faults=faults), f"workload[{tested.workload}]")
     assert load is not None
 
-    # The load continues for a long time after the last fault, unless that is itself far away.
+    # Run for `long_us` after the last fault began or ended, but add at most twice that to the load.
     long_us = long_load_us(load.workloads[tested.workload].requests_per_hour)
     stop_us = min(max([load.start_us, *changes_us]) + long_us, load.stop_us + 2 * long_us)
     since_us = max([load.start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
@@ -70,7 +73,7 @@ def with_probe(
     # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
     if probed.keeps_up:
         served_per_hour = tested.counted_per_hour
-    elif probed.needs_us and tested.needs_us:  # One estimate doesn't overrule another.
+    elif probed.needs_us and tested.needs_us:  # Neither has a verdict, so keep the run's own rate.
         served_per_hour = tested.served_per_hour or served_per_hour
     tested = replace(
         tested,
@@ -89,8 +92,11 @@ def with_probe(
 
 
 def rough_rate(load: SteadyLoad) -> int:
-    """The hourly rate that a network serves of the main workload. It is some per cent too low under
-    an overload, because the probe doesn't wait for the last results. Raises ``Abandoned``."""
+    """Quickly estimates how many requests of the main workload the network serves in an hour.
+
+    Under an overload, the estimate is some per cent too low, because the probe doesn't wait for the
+    last results. Raises ``Abandoned`` if the caller gives up on the simulation.
+    """
     with abandonable(), keeping_origin(load.scenario):
         served = _probe(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
     return served.served_per_hour or 0
@@ -99,9 +105,11 @@ def rough_rate(load: SteadyLoad) -> int:
 def _probe(
     load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
 ) -> ServedLoad:
-    """The outcome of the main workload in the shortest prefix of ``load`` that has a verdict, or
-    else in all of it. The first prefix ends ``span_us`` after ``since_us``, and each further one
-    doubles that span. With ``is_rough``, no bottleneck is identified."""
+    """Simulates growing prefixes of ``load``, and returns the first verdict on its main workload.
+
+    The first prefix ends ``span_us`` after ``since_us``, and each further one doubles that span.
+    With ``is_rough``, one passed prefix suffices, and no bottleneck is identified.
+    """
     index, lag_us = load.main, load.workloads[load.main].last_step_us
     simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
     simulation.enable_shortcuts()
@@ -116,15 +124,16 @@ def _probe(
             passed_before = False
             while stop_us < load.stop_us:
                 is_unconfirmed = served.keeps_up and not (passed_before or is_rough)
-                # A load that waits for the scenario's own steps catches up once those are done.
+                # Go on if the prefix was too short to judge (`needs_us`) or has passed only once.
+                # Also go on if the load only waits for the scenario's earlier transactions.
                 if not (served.needs_us or is_unconfirmed or served.delay == "earlier-steps"):
                     break
                 passed_before = bool(served.keeps_up)
                 stop_us = min(2 * stop_us - since_us, load.stop_us)
                 served = served_until(stop_us + lag_us)
-        if served.served_per_hour is None:  # Too many results are missing to measure a growth.
+        if served.served_per_hour is None:  # Too many results are missing for the usual estimate.
             until_us = min(simulation.world.now_us, load.stop_us)
-            served = replace(served, served_per_hour=_pace(simulation, index, since_us, until_us))
+            served = replace(served, served_per_hour=_rate(simulation, index, since_us, until_us))
         if meters is not None and served.behind_us and served.delay != "absent-client":
             served = replace(served, bottleneck=identify(meters))
         return served
@@ -132,7 +141,7 @@ def _probe(
         simulation.discard()
 
 
-def _pace(simulation: Simulation, index: int, since_us: int, until_us: int) -> int:
+def _rate(simulation: Simulation, index: int, since_us: int, until_us: int) -> int:
     """The hourly rate of a workload's results in a period."""
     rows = arrivals_of(simulation.measurement.requests(simulation.world.now_us).rows, index)
     results = sum(since_us < (row.final_us or 0) <= until_us for row in rows)
@@ -142,7 +151,7 @@ def _pace(simulation: Simulation, index: int, since_us: int, until_us: int) -> i
 def _served_until(
     simulation: Simulation, index: int, progress: OnProgress, due_us: int, *, is_rough: bool
 ) -> ServedLoad:
-    """Runs until the arrivals before ``due_us`` have their results, or count as lost."""
+    """Runs until the requests due before ``due_us`` have results or count as lost; judges them."""
     world, scenario = simulation.world, simulation.scenario
     now_us = max(world.now_us, due_us)
     while True:
@@ -150,9 +159,10 @@ def _served_until(
         requests = simulation.measurement.requests(now_us)
         requests = replace(requests, rows=[row for row in requests.rows if row.due_us < due_us])
         served = served_load(scenario, requests, index, due_us)
-        # Without a verdict, only the arrivals of a client that is down can be open here.
+        # If a longer load would give no verdict either, the open requests are those of a client
+        # that is down, and there is no point in waiting for them.
         can_end_early = served.needs_us is None and (is_rough or served.keeps_up is None)
         if not served.open or can_end_early or now_us >= due_us + DRAIN_US:
             return served
-        # Reading the requests takes time too, so the steps grow with the wait.
+        # Collecting the requests is costly, so poll less often the longer the wait has lasted.
         now_us += max(POLL_US, (now_us - due_us) // 4)

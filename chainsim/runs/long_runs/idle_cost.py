@@ -71,7 +71,7 @@ def long_test_warning(scenario: Scenario, total_us: int) -> str:
 
 
 def skipping_obstacle(scenario: Scenario) -> str:
-    """The reason why a scenario skips no idle time, with the remedy; empty if there is none."""
+    """The reason why the simulator can't skip a scenario's idle time; empty if it can."""
     from chainsim.users_protocols.external.node_class import allows_skipping
 
     protocol = scenario.consensus.protocol
@@ -86,6 +86,7 @@ def skipping_obstacle(scenario: Scenario) -> str:
 
 
 def _warning(subject: str, work: Repetition, length_us: int) -> str:
+    """Warns of the time for repeating ``work`` during ``length_us``; empty if under a minute."""
     count = length_us // work.period_us
     if count * work.cpu_us < LONG_US:
         return ""
@@ -100,6 +101,7 @@ def _warning(subject: str, work: Repetition, length_us: int) -> str:
 
 
 def _empty_blocks(scenario: Scenario) -> Repetition | None:
+    """The cost of the empty blocks that the protocol makes while idle; None if it makes none."""
     from chainsim.runs.assembly.settings import world_settings
 
     settings, n = world_settings(scenario), len(scenario.validators)
@@ -116,6 +118,7 @@ def _empty_blocks(scenario: Scenario) -> Repetition | None:
 
 
 def _heartbeats(scenario: Scenario) -> Repetition | None:
+    """The cost of an idle network's heartbeats; None if they are skipped or their rate unknown."""
     from chainsim.runs.assembly.settings import parameters
 
     protocol, shared = declared(scenario), parameters(scenario)
@@ -136,7 +139,8 @@ def _end_us(scenario: Scenario) -> int:
     genesis, end_us = make_genesis(scenario, keys), 0
     for index, workload in enumerate(scenario.workload):
         context = context_of(scenario, genesis, keys, index)
-        if isinstance(workload, Steady) and workload.rate:  # planning it may take minutes
+        # A steady load's end is computed, since listing its transactions could take minutes.
+        if isinstance(workload, Steady) and workload.rate:
             stop_us = workload.periods(context.hours, context.real_weeks)[-1][1]
             last_us = max(workload.start, stop_us - HOUR_US // workload.rate)
         else:
@@ -149,8 +153,8 @@ def _end_us(scenario: Scenario) -> int:
 
 
 def _halted_us(scenario: Scenario, end_us: int) -> int:
-    """An upper bound on the time up to ``end_us`` in which timed faults leave no quorum, or no
-    validator to lead it."""
+    """An upper bound on the time before ``end_us`` in which faults halt the network, by leaving no
+    quorum or no leader. That time is left out of the estimate, so that it stays a lower bound."""
     outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
     n = len(scenario.validators)
     tolerated = n - quorum_size(n, configured_bound(scenario))

@@ -1,6 +1,8 @@
 """Decides when the central bank closes a sale: an auction, or a fixed-price offer.
 
-An offer's orders count as bids here, and a *dealer* is any client that bids.
+An offer's orders count as bids here, and a *dealer* is any client that bids. A *step* is one
+planned transaction. A dealer that gets no results although the network works is declared *absent*,
+and the close stops waiting for its bids.
 
 The central bank reads the bids from the ledger, so it can't tell a bid that is censored from one
 that was never sent. It can only test the network. If bids are outstanding at the close, it sends a
@@ -29,7 +31,8 @@ _BIDS: Final = types_of("bid", "order")
 
 
 def _sale(step: DispatchStep) -> tuple[str, str] | None:
-    """The kind and id of the sale that a step bids in or closes. A cancellation needs no bids."""
+    """The kind and id of the sale that a step bids in or closes; None for any other step. A close
+    that cancels an offer also gives None, since it need not wait for bids."""
     match body := step.intended_body():
         case tx.Bid() | tx.BidCommit() | tx.BidReveal() | tx.AuctionClose():
             return "auction", body.auction
@@ -39,7 +42,7 @@ def _sale(step: DispatchStep) -> tuple[str, str] | None:
 
 
 def _bids_before(close: DispatchStep, senders: Mapping[NodeId, Sender]) -> list[DispatchStep]:
-    """The unfinished bids of a sale that are planned before its close, in the plan's order."""
+    """The unfinished bids of a sale that are planned before its close, in planned order."""
     if (sale := _sale(close)) is None:
         return []
     steps = (step for sender in senders.values() for step in sender.steps)
@@ -56,19 +59,19 @@ class Closing:
         for bid in _bids_before(close, senders):
             self._bids[bid.client].append(bid)
         self._active = dict.fromkeys(self._bids)
-        """The dealers that may be waiting. It saves a scan of all dealers at each event."""
+        """An ordered set of the dealers that may await a result, so that not all are scanned."""
         self._senders: Final = senders
         self.probe: Probe | None = None
         """The probe that awaits its result."""
         self._extended_until_us = 0
         self.review_us = 0
-        """When a close that waits for full blocks is examined again."""
+        """If the close waits because blocks are full, the time at which to look again."""
         self._is_probed = False
         """Whether a probe has just been answered, so that the ledger's bids are up to date."""
 
     def next_move(self, now_us: int, *, is_free: bool) -> Literal["close", "probe", "wait"]:
-        """Decide the central bank's next action. ``is_free``: no earlier step holds up the
-        close."""
+        """Decide the central bank's next action. ``is_free`` says that the close need not wait for
+        any earlier step, such as the bid of a dealer that is not absent."""
         is_probed, self._is_probed = self._is_probed, False
         if is_free and (is_probed or not self._has_outstanding()):
             return "close"
@@ -77,14 +80,14 @@ class Closing:
         return "probe" if is_free or self._waiting() else "wait"
 
     def on_activity(self, client: NodeId) -> None:
-        """Note that a client was handed a step, or that one of its steps is no longer deferred."""
+        """Note that a client has a new or resumed step to send, so it may soon await a result."""
         if client in self._bids:
             self._active[client] = None
 
     def on_served(self, now_us: int, link_us: int) -> list[NodeId]:
         """Note that the probe was served in time, and return the dealers that count as absent.
 
-        These have waited since before the probe, for longer than their distance can explain.
+        A dealer is absent if it has had no result since well before the probe was sent.
         ``link_us`` is the slowest link's delay.
         """
         assert self.probe is not None
@@ -96,9 +99,11 @@ class Closing:
         ]
 
     def extend(self, until_us: int) -> None:
-        """Note that the probe proved nothing, and send no other before ``until_us``. After a second
-        such probe the close waits only for dealers that are not absent, or a network that stays
-        slow would keep the sale open for ever."""
+        """Extend the sale to ``until_us``, because the probe didn't show that the network works.
+
+        From the second extension on, the probe counts as answered all the same, and the close no
+        longer waits for absent dealers. Otherwise a slow network would keep the sale open for ever.
+        """
         self.probe, self._is_probed = None, bool(self._extended_until_us)
         self._extended_until_us = until_us
 
@@ -106,7 +111,7 @@ class Closing:
         return any(bid.state != "done" for bids in self._bids.values() for bid in bids)
 
     def has_queued(self, impaired: Collection[NodeId]) -> bool:
-        """Whether a dealer that is not ``impaired`` has a bid on its way."""
+        """Whether a bid is due or sent but unfinished, ignoring dealers that a fault impairs."""
         bids = (
             bid
             for dealer in reversed(self._bids)
@@ -116,7 +121,7 @@ class Closing:
         return any(bid.state in ("held", "sent") for bid in bids)
 
     def _waiting(self) -> list[NodeId]:
-        """The dealers whose bids hold up the close, and that wait for the result of a step."""
+        """The dealers that still owe a bid, are not absent, and await a transaction's result."""
         self._active = {
             dealer: None
             for dealer in self._active

@@ -1,11 +1,14 @@
 """Detects unresponsive (*absent*) clients, so that the dispatcher can go on without them.
 
-A client is absent when the network has served for ``clients.patience`` without giving it a result.
-That time is read from a stopwatch that stands still during outages.
+The dispatcher sends a scenario's transactions in their planned order, so one client that gets no
+result could hold up all others. A client is therefore declared absent once it has waited for the
+time ``clients.patience``. An outage of the whole network must not make every client absent, so the
+wait is measured on a stopwatch that runs only while the network *serves*, that is, answers
+requests.
 
-Parties that return together, or seconds apart, should act in the planned order. So a client that
-comes back is no longer absent, but its transactions overtake those of an absent party only when it
-has been back for ``clients.patience``.
+Clients that recover from the same fault may do so seconds apart, and should still act in the
+planned order. So a client that comes back gets a *grace period* of ``clients.patience``, in which
+its transactions don't yet overtake those of clients that are still absent.
 """
 
 from __future__ import annotations
@@ -22,20 +25,24 @@ from consensus.types import NodeId
 class Patience:
     """Declares a client absent after it has waited too long, counting only time with service.
 
-    The network serves while a quorum works and only impaired or censored clients wait, and between
-    results that follow each other in the usual time. So no outage makes a client absent.
+    Time counts as service in two cases:
+
+    - A quorum works, and no client has an open request, except impaired or censored ones.
+    - It lies between two results that are no further apart than the usual response time.
+
     A client *comes back* when it is no longer offline, or when its own impairment ends.
     """
 
     def __init__(
         self, patience_us: int, answer_us: int, honest: Collection[NodeId], reconnect_us: int
     ) -> None:
-        """Only the waits and results of ``honest`` clients show whether the network serves.
-        ``reconnect_us`` is the time that links may need to work again after a fault."""
+        """``answer_us`` is the usual response time, and ``reconnect_us`` the time that links may
+        need to work again after a fault. Only ``honest`` clients show whether the network
+        serves."""
         self._honest: Final = honest
         self._conditions = Conditions(0, can_serve=True)
         self._recovered_us = 0
-        """The time by which clients have sent again what the last outage or absence left open."""
+        """The time by which clients will have resent the requests that the last fault left open."""
         self._reconnect_us: Final = reconnect_us
         self._grace_until_us: Final[dict[NodeId, int]] = {}
         self._open: Final[dict[NodeId, set[int]]] = {}
@@ -46,8 +53,8 @@ class Patience:
         """Whether the network serves now, so that the stopwatch runs."""
         self._served_us = self._since_us = 0
         """The total time for which the network has served, and when that total was updated."""
-        self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
-        """For each waiting client, the total service time when its wait began; oldest first."""
+        self._wait_starts: Final[OrderedDict[NodeId, int]] = OrderedDict()
+        """For each waiting client, the stopwatch's reading when its wait began; oldest first."""
         self._renewed: Final[set[NodeId]] = set()
         """The waiting clients whose time has started again, because they came back."""
 
@@ -58,7 +65,7 @@ class Patience:
 
     @property
     def censored(self) -> frozenset[NodeId]:
-        """The clients all of whose open requests are kept out."""
+        """The clients whose open requests are all being censored by Byzantine validators."""
         return self._conditions.censored
 
     @property
@@ -80,16 +87,17 @@ class Patience:
         return sorted(returned)
 
     def grace_until_us(self, client: NodeId) -> int:
-        """Until when a client that has come back waits for others to do the same."""
+        """The end of a client's grace period; 0 if it has never had to come back."""
         return self._grace_until_us.get(client, 0)
 
     def is_served(self, now_us: int, client: NodeId) -> bool:
         """Whether the network serves, and a client is neither waiting, offline nor just back."""
-        if not self.is_running or client in self._heard or client in self._conditions.offline:
+        if not self.is_running or client in self._wait_starts or client in self._conditions.offline:
             return False
         return now_us >= self._grace_until_us.get(client, 0)
 
     def on_answer(self, answer: Answer) -> None:
+        """Note that a client has signed a request, or that one of its requests has ended."""
         if answer.node in self._honest:
             numbers = self._open.setdefault(answer.node, set())
             is_signed = isinstance(answer, records.Submitted)
@@ -99,7 +107,8 @@ class Patience:
             self._update(answer.at_us, has_result=isinstance(answer, records.Final))
 
     def has_served(self, sent_us: int, answered_us: int) -> bool:
-        """Whether a request was answered in the usual time, and not in the wake of an outage."""
+        """Whether a request was answered in the usual time. One that was sent while the network was
+        still recovering from a fault doesn't count."""
         return sent_us >= self._recovered_us and answered_us - sent_us <= self._answer_us
 
     def _update(self, at_us: int, *, has_result: bool) -> None:
@@ -114,12 +123,12 @@ class Patience:
 
     def expect(self, now_us: int, client: NodeId) -> None:
         """Start timing a client's wait for a result, unless it is timed already."""
-        if client not in self._heard:
-            self._heard[client] = self._reading_us(now_us)
+        if client not in self._wait_starts:
+            self._wait_starts[client] = self._stopwatch_us(now_us)
 
     def renew(self, now_us: int, client: NodeId) -> None:
-        """Restart the time of a waiting client that has come back. That happens once in a wait, or
-        a client that keeps coming and going would hold up the others for ever."""
+        """Restart the wait of a client that has come back. This is done only once before the client
+        is overdue, or a client that keeps coming and going would hold up the others for ever."""
         if client not in self._renewed or self.is_overdue(now_us, client):
             self.forget(client)
             self.expect(now_us, client)
@@ -127,20 +136,20 @@ class Patience:
 
     def forget(self, client: NodeId) -> None:
         """Stop timing a client's wait, because it got a result or was declared absent."""
-        self._heard.pop(client, None)
+        self._wait_starts.pop(client, None)
         self._renewed.discard(client)
 
     def is_overdue(self, now_us: int, client: NodeId) -> bool:
         """Whether a client has waited long enough to count as absent."""
-        heard_us = self._heard.get(client)
-        return heard_us is not None and self._reading_us(now_us) >= heard_us + self._patience_us
+        start_us = self._wait_starts.get(client)
+        return start_us is not None and self._stopwatch_us(now_us) >= start_us + self._patience_us
 
     def first(self, now_us: int) -> tuple[NodeId, int] | None:
         """The longest-waiting client, and the service time left until it counts as absent."""
-        for client, heard_us in self._heard.items():
-            return client, heard_us + self._patience_us - self._reading_us(now_us)
+        for client, start_us in self._wait_starts.items():
+            return client, start_us + self._patience_us - self._stopwatch_us(now_us)
         return None
 
-    def _reading_us(self, now_us: int) -> int:
+    def _stopwatch_us(self, now_us: int) -> int:
         """The stopwatch: the total time for which the network has served."""
         return self._served_us + (now_us - self._since_us if self.is_running else 0)

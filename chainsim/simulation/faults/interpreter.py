@@ -4,9 +4,12 @@ Whenever a fault begins or ends, link rules, CPU and disk speeds, and the paused
 are recomputed from the active faults. Nothing is undone step by step, so overlapping faults combine
 and ended ones leave nothing behind.
 
-A ``Window`` is one active period of a fault, and its *primitives* are the fault's single actions,
-such as ``Slow``. Its ``Touched`` counts the fault's effects. A node is made Byzantine by a
-*wrapper* around its honest code, which the window's *disguise* for that host builds.
+A ``Window`` is one active period of a fault, and ``window.touched`` counts its effects. A fault
+consists of *primitives*, such as ``Slow`` (CPU), ``Step`` and ``Pace`` (a clock's offset and
+drift), ``Freeze`` (a pause) and ``Hostile``. The last makes a node Byzantine, by putting a
+*wrapper* around its honest code; a *disguise* is the function that builds that wrapper.
+
+``world.hosts[0]`` is a placeholder, hence the ``[1:]`` below.
 """
 
 from __future__ import annotations
@@ -76,7 +79,7 @@ class Interpreter:
         if kinds & {Slow, SlowDisk}:
             self._set_speeds()
             if window not in self._active:
-                self._wait_for(now_us, window)
+                self._report_until_free(now_us, window)
         if kinds & {LyingDisk, TornDisk, FullDisk, PowerCut}:
             self._watch_disks()
         if kinds & {Step, Pace}:
@@ -106,8 +109,9 @@ class Interpreter:
             if host in window.hosts:
                 self._update_wrapper(now_us, window, host)
 
-    def _wait_for(self, now_us: int, window: Window) -> None:
-        """Delay the recorded end of a slow-down until its hosts finish the work begun during it."""
+    def _report_until_free(self, now_us: int, window: Window) -> None:
+        """Keep reporting a slow-down that has ended, until its hosts finish the work that they
+        began during it. ``faults.ahead`` counts the fault events that are still to come."""
         for host in window.hosts:
             if host.up and not host.paused and host.occupied_until_us > now_us:
                 until_us = self._occupied[host.instance] = host.occupied_until_us
@@ -119,8 +123,8 @@ class Interpreter:
         self._emit_impairments(now_us)
 
     def count_withheld(self, now_us: int, client: NodeId) -> None:
-        """Count a transaction that an offline client holds back as an effect of the faults that cut
-        the client off, as its lost request would have been."""
+        """Count a transaction that a cut-off client doesn't even try to send. It is an effect of
+        the faults that cut the client off, just as the lost message would have been."""
         sender = self._world.network.hosts[client].instance
         for window in self._active:
             rules = (entry[2] for entry in window.links or () if entry[0] == sender)
@@ -128,15 +132,18 @@ class Interpreter:
                 self._world.network.transmission.touch(now_us, window.touched, WITHHELD)
 
     def _emit_impairments(self, now_us: int) -> None:
+        """Record which nodes and links the faults impair now, for the liveness checks."""
         hosts = self._world.hosts
         occupied = [hosts[index] for index, until_us in self._occupied.items() if until_us > now_us]
         self._world.recorder.detail(hindered(now_us, self._world, self._active, occupied))
 
     def set_reach(self) -> None:
-        """Set how far each validator may process messages ahead of virtual time (see ``inbox``).
+        """Set how far ahead of virtual time each validator may process its messages.
 
-        That is its minimum link latency. It is 0 if the validator is Byzantine, if a disk write may
-        crash a process, or if sending a message may release held ones.
+        Running ahead is an optimisation (see ``inbox``). It is safe for as long as no new message
+        can reach the validator, which is its minimum link latency. It is turned off (0) if the
+        validator is Byzantine, if a disk write may crash a process, or if sending a message may
+        release held ones.
         """
         world = self._world
         times_us = [
@@ -156,6 +163,7 @@ class Interpreter:
     # Links
 
     def _set_rules(self, now_us: int) -> None:
+        """Rebuild each host's table of the rules on its outgoing links."""
         rules: dict[int, dict[int, list[LinkRule]]] = {}
         for window in self._by_start():
             if window.links is None:
@@ -172,6 +180,7 @@ class Interpreter:
         self._world.network.rules_changed(now_us)
 
     def _rewire(self, now_us: int, window: Window) -> None:
+        """Update the link rules. If the fault has ended, release the messages that it held back."""
         self._set_rules(now_us)
         for _, rule in window.rules:
             if rule.gate and window not in self._active and self._world.network.gates:
@@ -185,7 +194,7 @@ class Interpreter:
                 self._release(now_us, buffer.held)
 
     def release_held(self, now_us: int, sender: SimHost, message: Message) -> None:
-        """Deliver the messages that were held until ``sender`` sends this one; it leaves first."""
+        """Release the messages that were held until ``sender`` sends ``message``, just after it."""
         for buffer in self._world.network.transmission.clogs:
             if isinstance(buffer, Holding):
                 self._release(now_us + 1, buffer.released_by(sender.instance, message))
@@ -252,7 +261,8 @@ class Interpreter:
             self._set_recoveries()
 
     def _set_recoveries(self) -> None:
-        """Tell the hosts when each slow-down ends, since work is timed when it begins."""
+        """Tell the hosts when each slow-down ends. A task's duration is computed when it begins,
+        so the host must know in advance when it gets its speed back."""
         for window in sorted(self._active, key=lambda window: window.ends_us or 0):
             if window.ends_us is None:
                 continue
@@ -264,6 +274,7 @@ class Interpreter:
                     host.fsync_recoveries += ((window.ends_us, disk.factor_ppm),)
 
     def _set_clocks(self, now_us: int, changed: Window) -> None:
+        """Update the clocks of a fault's hosts. A jump forwards may also bring timers forward."""
         for host in changed.present:
             sign = 1 if changed in self._active else -1
             steps = [sign * step.by_us for step in changed.of(Step) if step.with_timers]
@@ -284,6 +295,8 @@ class Interpreter:
         return Clock(ahead_us, tuple(paces), tuple(because)) if ahead_us or paces else None
 
     def _watch_disks(self) -> None:
+        """Apply the active disk faults. A *watched* disk is one at which a write may crash the
+        host."""
         for host in self._world.hosts[1:]:
             host.disk.lies = host.disk_watched = False
             host.disk.tears = None
@@ -321,7 +334,7 @@ class Interpreter:
 
     def _update_wrapper(self, now_us: int, window: Window, host: SimHost) -> None:
         """Install or remove the Byzantine wrapper that ``window`` puts on a validator or client."""
-        forget: tuple[TimerKey, ...] = ()
+        forget: tuple[TimerKey, ...] = ()  # the timers of a removed wrapper, to be cancelled
         if window in self._active:
             for hostile in window.of(Hostile):
                 if host.kind == "validator":
@@ -335,6 +348,7 @@ class Interpreter:
                 forget = wrapper.timers()
         if host.up and not host.REMOTE:
             host.set_handler(self.handler(host), forget)
+            # Some attacks act unprompted, so their timers must fire at once.
             takes_lead = any(
                 traits_of(hostile.behaviour).TAKES_LEAD for hostile in window.of(Hostile)
             )
@@ -380,8 +394,8 @@ class Interpreter:
         )
 
     def handler(self, host: SimHost) -> Callable[[Event], list[Effect]]:
-        """A running node's event handler, including any Byzantine wrappers. The first wrapper in
-        the file is the innermost."""
+        """A running node's event handler, including any Byzantine wrappers. That of the scenario's
+        first fault is the innermost."""
         assert host.node is not None
         node: Node = host.node
         for window in self._active:

@@ -1,8 +1,11 @@
 """Resolves the *selectors* by which a fault names its targets to simulated hosts.
 
 A selector is a node's name, or an expression such as ``primary``, ``city:NAME``, ``role:exchange``
-or ``random:f`` (as many random validators as the protocol tolerates). A scenario can ``admit`` a
-party as a validator during the run, so a selector may name a node that doesn't exist yet.
+or ``random:f`` (as many random validators as the protocol tolerates).
+
+A scenario can ``admit`` a party, such as a bank, as a validator during the run. The new node takes
+the party's name. So a selector may name a node that doesn't exist yet, and the name is ambiguous:
+it can also mean the party's client. ``world.hosts[0]`` is a placeholder, hence the ``[1:]`` below.
 """
 
 from __future__ import annotations
@@ -23,11 +26,11 @@ from scenarios.values.client_ids import client_id
 
 
 def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
-    """Party name -> its client, for each party whose planned ``admit`` comes after the fault's end.
+    """Party name -> its client, for the names that mean a client and not a node in ``fault``.
 
-    In any other fault such a name means the new node, and a fault that began earlier hits that node
-    when it starts. An ``admit`` that a user types during the run leaves active faults on the
-    client.
+    The name of a party with a planned ``admit`` means its client if the fault ends before the
+    admission. Otherwise it means the new node, which the fault hits as soon as that node starts. An
+    ``admit`` that a user types during the run is not planned, so active faults stay on the client.
     """
     return {
         party: client_id(party, (party,))
@@ -39,7 +42,8 @@ def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
 class Selection:
     """Resolves selectors such as ``primary`` to hosts, and caches each result so that it is stable.
 
-    ``name`` keys the draws of random selectors. ``fault`` is the fault that they belong to.
+    ``name`` selects the random stream for ``random:`` selectors. ``fault`` is the fault whose
+    selectors are resolved.
     """
 
     def __init__(self, world: Cluster, name: str, fault: Fault | None = None) -> None:
@@ -72,7 +76,8 @@ class Selection:
         return [name for name in names if name not in self._clients and not self.one(name)]
 
     def differs_in(self, fault: Fault) -> bool:
-        """Whether a name that has been resolved would mean a client instead in ``fault``."""
+        """Whether a name that is already resolved would mean a client instead in ``fault``, a copy
+        of this fault with another end time."""
         changed = _clients_meant(self._world, fault).keys() - self._clients.keys()
         return not changed.isdisjoint(self._known)
 
@@ -88,7 +93,7 @@ class Selection:
         return changed
 
     def spare_sites(self, selector: str) -> tuple[SimHost, ...]:
-        """The hosts whose unused site is in the city that a selector names, if it names one."""
+        """For ``city:NAME``, the hosts that have an idle standby site in that city; else none."""
         kind, _, city = selector.partition(":")
         if kind != "city":
             return ()
@@ -106,7 +111,8 @@ class Selection:
         items: list[object] = []
         for item in value:
             if isinstance(item, str) and item.startswith(("city:", "role:")):
-                # A saved scenario adds its faults before any node has joined.
+                # Leave out nodes that joined later. The copy is saved in a scenario file, and they
+                # don't exist yet when that file's faults are loaded.
                 items += (host.id for host in self.one(item) if host.id not in self._world.joined)
             else:
                 items.append(self.spelled_out(item))

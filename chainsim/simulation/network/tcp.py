@@ -1,16 +1,19 @@
-"""A network of ordered links with TCP's timing; ``congestion`` has the sender's rules.
+"""Simulates the timing of TCP on the links of nodes and clients; ``congestion`` has its rules.
 
-A *flow* is the sender's state for one direction of a connection. A message that fits into its
-window and loses nothing costs the simulator one event, like a datagram. Other messages wait in
-their flow, which has an event for each acknowledgement or timer that it needs.
+A *flow* is the sender's state for one direction of a connection. A message that fits into the
+congestion window and loses nothing takes a fast path, which costs one simulator event. Any other
+message waits in its flow's queue, and needs an event for each acknowledgement or timer.
 
-Unless nodes are told about connections (``reports``), a message is handed to its receiver as soon
-as its arrival time and those of all earlier messages are known. That keeps the optimisation by
-which a receiver processes its known arrivals ahead of the scheduler.
+- A ``Segment`` object is one whole *message* in a stream. A ``Piece`` is the part of one that is
+  still to be sent. In the comments, "segment" means a TCP segment of up to ``MSS`` bytes.
+- A ``word`` is 64 random bits that decide a message's latency and loss. It is derived from the
+  message's identity (``key``, ``era`` and ``occurrence``; see ``draws``), so that runs repeat.
+- ``reports`` is true if the nodes are told when connections open and close. If they are not, a
+  receiver gets each message as soon as its arrival time is known, and can process it ahead of the
+  scheduler, which is faster.
 
-TCP also applies to the links of clients. Its constants come from the RFCs and Linux's defaults;
-none is fitted. The exception is the reset after 5 s, an *estimate* for a service that detects dead
-peers itself. Linux alone retries for about 15 minutes.
+The constants come from the RFCs and Linux's defaults. The exception is the reset after 5 s, an
+estimate for a service that detects dead peers itself. Linux alone retries for about 15 minutes.
 
 Not modelled: CUBIC and BBR, delayed acknowledgements and the bandwidth of acknowledgements, the
 variance of the round trip, TLS, a slow reader's receive window, and loss from full router queues.
@@ -124,13 +127,14 @@ class TcpNetwork(OrderedNetwork):
         era: int,
         occurrence: int,
     ) -> None:
-        """Send a message to each target: at once if nothing can delay it, else through its TCP
-        queue. The first case inlines ``_send_piece`` without faults, for speed."""
+        """Send a message to each target, by the fast path if possible and else through its flow's
+        queue. For speed, the fast path is an inlined ``_send_piece`` without faults or loss."""
         now_ns, size, loss = now_us * 1000, message.wire_size, self._loss
         flows, paths, is_traced = self._flows, self._paths, self._recorder.messages
         for target in targets:
             flow, word = flows.get(sender.id_base | target.packed), words[target.host.word]
             start_ns = sender.card_free_ns
+            # The fast path needs an idle flow, no fault at either end, and room on the card.
             if (
                 flow is not None
                 and flow.is_clear
@@ -139,15 +143,15 @@ class TcpNetwork(OrderedNetwork):
             ):
                 # Bytes that fit into the previous segment's spare ``room`` need no new segment.
                 rest = size - flow.room if now_ns <= flow.room_until_ns else size
-                count = -(-rest // MSS)
+                count = -(-rest // MSS)  # the number of new segments, rounded up
                 if flow.window > INITIAL_WINDOW or 2 * (flow.in_flight + count) > flow.window:
                     flow.acknowledge(now_us)
-                # ``word`` decides only on one segment and its acknowledgement, so a longer message
-                # may lose others.
+                # ``word`` has loss bits for only one segment and its acknowledgement. So on a lossy
+                # link, a message of several segments must take the slow path.
                 is_lossy = loss and (
                     count > 1 or word >> LOSS_SHIFT & CHANCE_MASK < loss or word >> ACK_SHIFT < loss
                 )
-                # A window that is at most half used doesn't grow, so its upkeep can be skipped.
+                # TCP doesn't grow a window that is at most half used, so it needs no update.
                 if 2 * (flow.in_flight + count) <= flow.window and not is_lossy:
                     arrival = event_id | target.packed
                     if is_traced:
@@ -176,7 +180,7 @@ class TcpNetwork(OrderedNetwork):
             self._paths.arrives(now_us, event_id, target, message)
 
     def _is_queued(self, now_us: int, sender: SimHost, target: Target, message: Message) -> bool:
-        """Whether an identical message still waits for this receiver; if not, note this one."""
+        """Whether an identical message is still queued for this receiver; if not, note this one."""
         flow = self._flows.get(sender.id_base | target.packed)
         if flow is None or not flow.queue or flow.connection.is_reset:
             return super()._is_queued(now_us, sender, target, message)
@@ -210,6 +214,7 @@ class TcpNetwork(OrderedNetwork):
     # Flows that wait
 
     def _wake(self, now_us: int, _event_id: int, flow: Flow) -> None:
+        """Handle a flow's timer, unless a later call of ``_advance`` has rescheduled it."""
         if flow.wake_us == now_us and not flow.connection.is_reset:
             flow.acknowledge(now_us)
             self._advance(now_us, flow)
@@ -222,6 +227,7 @@ class TcpNetwork(OrderedNetwork):
             since_us, message = max(flow.stalled_us, flow.sent_us), flow.queue[0].of.message
             self.on_window_wait(there.sender.id, back.sender.id, message.TYPE, since_us, now_us)
         flow.rtt_us = sum(self._paths.signal_us(route, MEDIAN) for route in (there, back))
+        # ``holes`` are lost segments. Recovery may force one retransmission despite a full window.
         is_forced = bool(flow.holes) and flow.recover(now_us)
         if is_forced or (flow.queue and flow.queue[0].failed_us is not None):
             flow.room = 0
@@ -244,7 +250,8 @@ class TcpNetwork(OrderedNetwork):
             self._report_waits(now_us, flow, there.sender)
 
     def _report_waits(self, now_us: int, flow: Flow, sender: SimHost) -> None:
-        """Report to the checks how long lost and queued data waits until the sender next acts."""
+        """Report how long lost and queued data must wait, so that the liveness checks allow for
+        it."""
         failures_us = [hole.piece.failed_us or 0 for hole in flow.holes]
         if failures_us:
             self._waits.wait(now_us, min(failures_us), flow.wake_us, "link")
@@ -254,17 +261,19 @@ class TcpNetwork(OrderedNetwork):
             meter.wait(now_us, flow.queue[0].of.queued_us, flow.wake_us, "link")
 
     def _send_piece(self, now_us: int, flow: Flow, count: int) -> None:
-        """Transmit ``count`` segments from the head of the queue, and work out their fate. Data
-        that fits into the previous segment needs none."""
+        """Transmit ``count`` segments from the head of the queue, and decide which are lost. The
+        count is 0 if the data fits into the spare room of the previous segment."""
         piece, paths = flow.queue[0], self._paths
         segment, routes = piece.of, flow.connection.pair.routes
         there, back = routes[flow.side], routes[1 - flow.side]
-        size = min(piece.size, count * MSS + flow.room * (now_us * 1000 <= flow.room_until_ns))
+        room = flow.room if now_us * 1000 <= flow.room_until_ns else 0
+        size = min(piece.size, count * MSS + room)
         piece.size -= size
         if not piece.size:
             flow.queue.popleft()
             if flow.queued and piece.failed_us is None:
                 flow.queued.discard(encode(segment.message))
+        # A retransmission draws new random bits, or it would be lost like the first attempt.
         sender, receiver, key, era, occurrence = segment.identity
         identity = sender, receiver, key, era + (segment.attempts << ATTEMPT_SHIFT), occurrence
         word = self._draws.words(*identity)[0] if segment.attempts else segment.word
@@ -285,8 +294,7 @@ class TcpNetwork(OrderedNetwork):
         else:
             lost = paths.lost_segments(now_us, there, identity, word, count)
         arrived = count - len(lost)
-        # A message is complete only when its lost segments are resent. If any segment arrives, at
-        # least one byte does.
+        # Count the bytes to send again. If any segment arrives, at least one byte does.
         lost_bytes = min(size - (arrived > 0), len(lost) * MSS) if arrived or not lost else size
         ack_us = None
         if at_us is not None and arrived and not paths.loses_acks(now_us, back, word, arrived):
@@ -298,6 +306,7 @@ class TcpNetwork(OrderedNetwork):
         flow.record(piece, size - lost_bytes, lost_bytes, count, lost, ack_us)
         if at_us is not None and not piece.is_copy:
             self._complete(now_us, flow, piece, size - lost_bytes, at_us)
+        # Reset the connection if these bytes have gone unacknowledged for too long.
         failed_us = piece.failed_us
         is_late = failed_us is not None and now_us - failed_us >= timing.RESET_AFTER_US
         if is_late and count and ack_us is None:

@@ -1,9 +1,11 @@
 """Simulates a planned attack of ``chainsim attack``, and reads its result from honest nodes.
 
-The attackers are the *members* of a coalition. Each attack runs on an *excerpt*, the part of the
-user's scenario that leads up to the attacked request. A plan's ``row`` is its goal's line in the
-table of answers, and the row's ``prospect`` says whether theory allows the goal with this many
-validators. The run is then the demonstration. A party's *entry nodes* relay its requests.
+The attackers are colluding validators, the *members* of a coalition. They have a goal, such as to
+censor a freeze order or to spend money twice. The attack runs on an *excerpt*: the part of the
+user's scenario that leads up to the attacked request.
+
+``plan.row`` is the goal's row in the command's output table. Its ``prospect`` says whether theory
+allows the goal with this many members. This module fills in its ``answer`` from what the run shows.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from scenarios.schema import Scenario
 from scenarios.values.units import SECOND_US
 
 MAX_ATTEMPTS: Final = 8
-"""The number of leader orders in which an attack is made before its goal counts as not shown."""
+"""The most rotations of the leader order to try, before a goal counts as "not shown"."""
 OVERTIME: Final = 16
 """The factor by which a run is lengthened if it seems to reach an impossible goal. The attacked
 request may only be delayed, which a short run can't tell from a veto."""
@@ -54,11 +56,13 @@ def answer_of(prospect: Prospect, seen: Demonstration) -> Answer:
 
 
 def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, str]:
-    """The result of a goal, and the text of the scenario file that shows it."""
+    """Try an attack under several leader orders, until one gives a clear answer. Return the goal's
+    completed row, and the text of the scenario file of the last attempt."""
     row, members = plan.row, conditions.members
     count = len(members.leaders)
-    # Rotating the leaders gives a member the lead, as some leader change would sooner or later.
-    # If no member may lead, it only varies the honest leader that they are up against.
+    # Rotate the leader order so that a member leads first, as it would after enough view changes.
+    # `first` is the index of the validator that is moved to the front. If no member may lead, the
+    # rotation only varies which honest leader the members face.
     untried = [(members.first_in_line() - shift) % count for shift in range(count)]
     first = untried[0]
     text = ""
@@ -66,16 +70,18 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
         untried.remove(first)
         text, run = _attempt(plan, conditions, first)
         if row.prospect is Prospect.IMPOSSIBLE and _is_reached(plan, run):
-            patient = conditions._replace(watch_us=OVERTIME * conditions.watch_us)
-            text, run = _attempt(plan, patient, first)
+            longer = conditions._replace(watch_us=OVERTIME * conditions.watch_us)
+            text, run = _attempt(plan, longer, first)
         seen = _observe(plan, run, members)
         if row.goal is Aim.VETO_BID and seen.reached and seen.code:
-            # The bid got through, but too late; no threshold prevents that.
+            # The bid was executed but refused, because it came too late. So a delay sufficed, which
+            # a single member can cause.
             row = replace(row, means=Means.DELAY, needs=1, prospect=Prospect.POSSIBLE)
         row = replace(row, answer=answer_of(row.prospect, seen), demonstration=seen)
         if row.answer is not Answer.NOT_SHOWN or run.is_cut_short or not untried:
             break
-        # Where the lead moves with every block, put the member in the place of this run's leader.
+        # Under some protocols, the leader changes with every block. Shift the order so that a
+        # member takes the place of the validator that led in this attempt.
         first = (first + members.first_in_line() - members.leaders.index(run.leader)) % count
         if first not in untried:
             first = untried[0]
@@ -87,7 +93,8 @@ def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str,
     excerpt, steps, honest = plan.excerpt, plan.steps, conditions.members.honest
     scenario = _under_attack(plan, conditions, first)
     if plan.row.goal is Aim.DELAY_FREEZE:
-        # Runs repeat exactly, so one without the payment finds when a member first sees the order.
+        # The suspect pays shortly after a member first sees the freeze order. Runs are
+        # deterministic, so a trial run without the payment finds that moment.
         order, payment = steps
         text = excerpt.text(scenario, [order], conditions.watch_us // 4)
         attacks = ExcerptRun(text, honest, excerpt.at_us).attacks()
@@ -98,8 +105,7 @@ def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str,
 
 
 def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
-    """Add the members' fault to the scenario, and rotate the leaders until index ``first``
-    begins."""
+    """Add the members' fault to the scenario, and rotate the leader order to start at ``first``."""
     base, members, request = conditions.base, conditions.members, plan.steps[0]
     scenario = replace(
         base,
@@ -117,9 +123,9 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
     if not plan.behaviour:
         return scenario
     fault = ByzantineFault(nodes=members.seated, behaviour=plan.behaviour, at=begins_us)
-    # Aim the fault at the attacked request. A vote's sender may be a validator and no party, so a
-    # vote is picked out by its type alone.
-    if plan.row.goal is Aim.SURVIVE_VOTE:  # its sender may be a mere validator, and no party
+    # Aim the fault at the attacked request, by its sender and type. A vote to remove a member is
+    # matched by type alone, because its sender may be a validator that is no client.
+    if plan.row.goal is Aim.SURVIVE_VOTE:
         fault = replace(fault, transactions=(request.tx,))
     elif plan.row.goal not in (Aim.HALT, Aim.FORGE):
         fault = replace(fault, clients=(request.from_,), transactions=(request.tx,))
@@ -129,7 +135,8 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
 
 
 def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenario:
-    """The scenario in which ``sender`` tries its entry nodes in the order of ``route``."""
+    """The scenario in which ``sender`` tries its *entry nodes*, which relay its requests to the
+    validators, in the order of ``route``."""
     parties = {party.id: party for party in scenario.genesis.parties}
     if sender not in parties:
         assert scenario.clients is not None
@@ -141,14 +148,15 @@ def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenar
 def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
     """Sum up a run: whether the members got to attack, and whether they reached their goal."""
     executions, at_us = run.executions(0), plan.excerpt.at_us
-    # Up to f members can do nothing without the lead, so such a run would prove nothing,
-    # unless they can never get it.
+    # Up to f members can do harm only while one of them leads. If they could have led but didn't,
+    # the run doesn't count as an attack.
     needs_lead = members.may_lead and len(members.seated) <= members.tolerated
     attacked = any(deeds.began_as_leader or not needs_lead for deeds in run.attacks())
     if not plan.behaviour:
         attacked = bool(executions)
     elif plan.row.goal in BY_PROPOSAL and not members.may_lead:
-        # Members that never lead can't propose, so the request's execution is all to see.
+        # Members that may never lead can't propose. The run then only has to show that the request
+        # was executed normally.
         attacked = bool(executions) and plan.row.prospect is Prospect.IMPOSSIBLE
     elif plan.row.goal is Aim.FORGE:  # the forgery must have reached an honest ledger
         attacked = attacked and any(receipt.code != OK for _, receipt in executions)

@@ -43,7 +43,8 @@ def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
 
 
 class Pending(GivesHints):
-    """A transaction or a verb that was sent. It stays valid when the run is executed again."""
+    """A handle on a transaction or verb that was sent. It looks its result up on each access, so it
+    stays valid if the simulation is rewound and executed again."""
 
     def __init__(self, stepper: Stepper, text: str, due_us: int) -> None:
         self._stepper: Final = stepper
@@ -55,7 +56,7 @@ class Pending(GivesHints):
         return self._text
 
     def __bool__(self) -> bool:
-        if not self._so_far().ok:
+        if not self._result_so_far().ok:
             warn_untested(f"{self} has not succeeded, but is true: write `.result.ok` or `.done`")
         return True
 
@@ -67,14 +68,15 @@ class Pending(GivesHints):
     @property
     def result(self) -> Result:
         """The result so far; its ``code`` is None until it is final."""
-        return guarded(self._so_far())
+        return guarded(self._result_so_far())
 
-    def _so_far(self) -> Result:
+    def _result_so_far(self) -> Result:
         raise NotImplementedError
 
 
 def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
-    """Builds the record that a deployed party keeps of a request, which ``outcomes`` expects."""
+    """Builds an ``Intent``: the record that a party on a real network keeps of a request. The
+    ``outcomes`` module, which is shared with real parties, needs one to build a ``Result``."""
     transaction = decode(operation)
     assert transaction is not None
     chain, reference = stepper.simulation.genesis.hash.hex(), transaction.reference or ""
@@ -93,7 +95,7 @@ def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
     if outcome is None:  # only Byzantine validators send such a reply
         return Result(number=final.number, detail="the reply is unreadable")
     result = outcomes.final_result(intent, final.number, outcome)
-    # The party has used this reference before, so look up the transaction that used it first.
+    # A reference is an idempotency key. If it was used before, look up that earlier transaction.
     if is_conflict(result) and (validator := stepper.most_advanced()):
         party = stepper.simulation.clients[final.node]
         if first := validator.ledger.get(REFERENCE, party, intent.reference):
@@ -103,7 +105,8 @@ def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
 
 
 class PendingTransaction(Pending):
-    """One transaction. Its ticket identifies it, because equal payments have equal bytes."""
+    """One transaction. It is identified by the ticket that its client gave it, and not by its
+    bytes, which two equal payments share."""
 
     def __init__(
         self,
@@ -121,7 +124,7 @@ class PendingTransaction(Pending):
     def done(self) -> bool:
         return self._answer() is not None or bool(self._stepper.request(self._ticket).reason)
 
-    def _so_far(self) -> Result:
+    def _result_so_far(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
         result = _result(self._stepper, self._sent, self._answer() or unanswered)
@@ -134,7 +137,7 @@ class PendingTransaction(Pending):
 
 
 class Unsent(Pending):
-    """A line of a batch that was not sent, because a line above it got no result in time."""
+    """A transaction of a batch that was not sent, because an earlier one got no result in time."""
 
     def __init__(self, stepper: Stepper, operation: bytes) -> None:
         super().__init__(stepper, "a transaction that was not sent", stepper.now_us)
@@ -144,7 +147,7 @@ class Unsent(Pending):
     def done(self) -> bool:
         return True
 
-    def _so_far(self) -> Result:
+    def _result_so_far(self) -> Result:
         return _result(self._stepper, _intent(self._stepper, self._operation), Result())
 
 
@@ -155,7 +158,8 @@ class PendingVerb(Pending):
         recording = stepper.recording
         sent = recording.sent[-1]
         due_us = sent.submissions[-1].at_us
-        # ``admit`` adds a validator. A time-out must not hide that it has failed to catch up.
+        # ``admit`` adds a validator, which gets ``CATCH_UP_US`` to catch up. Wait at least as long,
+        # so that the test sees the verb's own failure and not a time-out.
         if sent.verb.spec.admit:
             due_us += 2 * CATCH_UP_US  # before the vote, and after it
         super().__init__(stepper, str(recording.verbs[-1]), due_us)
@@ -169,7 +173,7 @@ class PendingVerb(Pending):
     def done(self) -> bool:
         return self._stepper.recording.sent[self._index].outcome is not None
 
-    def _so_far(self) -> Result:
+    def _result_so_far(self) -> Result:
         sent = self._stepper.recording.sent[self._index]
         if sent.outcome is not None:
             return verb_result(self._stepper, sent)
@@ -181,7 +185,7 @@ class PendingVerb(Pending):
 
 def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     """The result of a verb that has an outcome."""
-    # If the test has repeated a verb, the first sending has the outcome.
+    # A repeated verb is not executed again, so its outcome is that of the original.
     original = sent.original
     outcome, run = original.outcome, original.run
     assert outcome is not None
@@ -217,7 +221,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
 
 
 def _from_block(intent: Intent, receipt: Receipt | None) -> Result:
-    """The result of a step whose success a block has shown before its client got the reply."""
+    """The result of a transaction that is in a block, though its client has no reply yet."""
     assert receipt is not None
     reply = Outcome(receipt.code, receipt.height, receipt.index, receipt.detail)
     return outcomes.final_result(intent, receipt.number, reply)

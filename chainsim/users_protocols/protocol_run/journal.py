@@ -1,8 +1,8 @@
-"""The entries of the kernel's journal, from which a run's trace and description are derived.
+"""The types of the entries in the *journal*, the log of a run of a user's consensus protocol.
 
-The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
-as a delivery) at a time. A *token* is a string that stands for a batch of requests, and a *lie* is
-a Byzantine node's forged message.
+The *kernel* is the simulator that runs such a protocol alone, without a ledger or clients. It takes
+one *step* at a time, such as delivering a message or firing a timer, and appends what happens to
+the journal. The run's trace and its readable description are derived from these entries.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ class Booted(NamedTuple):
 
 
 class Synced(NamedTuple):
-    """The node's oldest sync has finished."""
+    """The oldest of the node's pending disk syncs has finished."""
 
     id: int
 
@@ -38,17 +38,18 @@ class Expired(NamedTuple):
 
     timer: str
     is_alone: bool
-    """Whether its step has let no other timer expire."""
+    """Whether this was the only timer to expire in its step. A step that fires a timer first fires
+    all of the node's timers that are due earlier."""
 
 
 class Offered(NamedTuple):
-    """The node has got a token."""
+    """The node was given a *token* to agree on: a string that stands for a batch of requests."""
 
     token: str
 
 
 class LinkChanged(NamedTuple):
-    """An ordered link has opened or closed."""
+    """An ordered (TCP-like) link to ``peer`` has opened or closed."""
 
     peer: str
     up: bool
@@ -65,7 +66,7 @@ class Crashed(NamedTuple):
 
 
 class Restarted(NamedTuple):
-    """The node has booted again."""
+    """The node has booted again after a crash, and may have lost what it had not synced."""
 
     lost_writes: list[Write]
     lost_decisions: int
@@ -76,17 +77,17 @@ class Restarted(NamedTuple):
 
 
 class Altered(NamedTuple):
-    """One field of a lie."""
+    """One field that a Byzantine node changed in a message, with its true and its false value."""
 
     field: str
     true: Any
     false: Any
     origin: Message | str
-    """The message that the value came from, or the name of the operation that made it."""
+    """The message that the false value was copied from, or the operation that computed it."""
 
 
 class Lied(NamedTuple):
-    """A Byzantine node has made a false message."""
+    """A Byzantine node has forged the message ``false`` by altering ``fields`` of ``true``."""
 
     true: Message
     false: Message

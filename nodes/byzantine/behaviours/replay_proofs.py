@@ -1,6 +1,10 @@
 """Builds certificates and justifications from valid messages of other heights, rounds or epochs.
 
-The forgeries of ``replay-proofs`` replace a real message, so no valid copy hides their acceptance.
+This is the attack ``replay-proofs``. It tests that a validator checks every vote inside a proof,
+and not only that the signatures are real. A *slot* is a message's (epoch, view, sequence).
+
+A forgery is sent instead of the real message, not beside it. Otherwise a receiver that wrongly
+accepts the forgery would behave just as if it had accepted the real one, and the bug stay hidden.
 """
 
 from __future__ import annotations
@@ -71,7 +75,9 @@ class ReplayProofs(Rewriter):
         super().__init__(attacker)
         protocol = attacker.protocol
         self._archive: Final = Archive()
+        """The messages seen so far, as material for forgeries."""
         self._replaced: Final[dict[tuple[Any, ...], list[Message]]] = {}
+        """Real message -> what is sent instead, so that retransmissions get the same forgeries."""
         self._kinds: Final[tuple[type[Message], ...]] = (
             protocol.proposal,
             *protocol.changes,
@@ -114,10 +120,15 @@ class ReplayProofs(Rewriter):
         return [forged for forged in made if forged != message] or [message]
 
     def _forged(self, message: Message, way: str) -> Message:
-        """Falsify a list of messages inside ``message``. ``way`` replays ``all`` items or ``one``
-        from another slot, inserts an own item ``moved`` to another slot, uses only the attacker's
-        signature, or reuses the lists in a ``later`` view. ``field``, and any way that doesn't
-        apply, alters one field instead."""
+        """Falsify a list of messages, such as a certificate's votes, inside ``message``.
+
+        - ``all``, ``one``: replace all items, or the last, by real ones from another slot.
+        - ``moved``: insert the attacker's own item, for a neighbouring slot.
+        - ``impersonated``: keep the items, but sign them all with the attacker's key.
+        - ``repeated``, ``alone``: use only the attacker's item, many times or once.
+        - ``later``: keep the lists, but claim a later view for the message.
+        - ``field``, and any way that doesn't apply: alter one field of the message instead.
+        """
         attacker, lists = self.attacker, list(lists_in(message))
         if way == "later" and lists and "view" in message.__struct_fields__:
             return self._in_a_later_view(message)

@@ -43,7 +43,7 @@ class SplitBlock:
         self._is_waiting = 0 < 2 * self._needed <= len(self._honest)
 
     def in_place_of(self, message: Message, to: NodeId) -> list[Message]:
-        """The messages for ``to`` that replace a proposal or vote of the leader's honest node."""
+        """The forged messages to send to ``to`` instead of the leader's honest ``message``."""
         messages = self._messages.get(to, [])
         if self._is_waiting:
             messages = [forged for forged in messages if not isinstance(forged, self._commit)]

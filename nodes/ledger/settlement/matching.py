@@ -1,11 +1,11 @@
-"""Trades that are agreed before they are funded: DVP_MATCH, and the attempts to settle them.
+"""Delivery-versus-payment (DVP) trades that are agreed before they are funded, with DVP_MATCH.
 
     PROPOSED --match--> MATCHED --> SETTLED, CANCELLED or EXPIRED
 
 Unlike an accepted trade (see ``dvp``), a matched trade reserves nothing. It waits in the queue, and
 ``queue_cycle`` settles it in the first block at whose end both DVP_ACCEPT and DVP_SETTLE would
-succeed. Until then, its ``Blockers`` are the state entries that it waits for, each with the value
-that the entry must reach (0: any change will do).
+succeed. So that it needn't be retried in every block, a waiting trade has ``Blockers``: a dict from
+the state keys that it waits for to the value that each must reach, or to 0 if any change will do.
 """
 
 from __future__ import annotations
@@ -74,8 +74,9 @@ def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
 
 def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
     """The state entries whose change could let a refused matched trade settle."""
-    # A dry run notes each entry that it reads before it is refused. The parties are checked first,
-    # because their entries change less often than balances.
+    # Try to settle on a scratch context, which records each state entry that is read until the
+    # refusal. The parties are checked first: their entries change less often than balances, so a
+    # trade that they block is retried less often.
     probe = Probe(block)
     with suppress(Refused):
         for lot in instruction.legs:

@@ -51,12 +51,13 @@ Trait: TypeAlias = Literal[
 - queues: after it, the ledger settles by itself as soon as it may.
 - cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
 - dated: the ledger refuses it until a business day is open.
-- operator: it is an operator's step, for which all later steps of a plan wait. Every other type is
-  business. A repayment is one, because it frees securities in accounts that it doesn't name.
+- operator: it is an operator's transaction, for which all later planned transactions wait. Types
+  without this trait are business. A repayment of credit has it, because it frees securities in
+  accounts that it doesn't name.
 - ruling: its success is an event in the summary of a run.
 - routine: it keeps the ledger going, and is no party's business.
 - sets key: it gives a party its first key or a new one.
-- empowers: it can give a coalition further rights, or further targets.
+- empowers: it can give Byzantine parties further rights, or further targets.
 - neutral: it affects a queued payment only through balances and the length of the queue.
 """
 
@@ -69,7 +70,8 @@ DealEffect: TypeAlias = Literal["opens", "advances", "allots", "settles", "cance
 
 
 class DealStep(NamedTuple):
-    """The part that an accepted transaction plays in a deal; ``deals`` follows it."""
+    """The part that an accepted transaction plays in a deal: it opens a trade, for example. The
+    module ``deals`` uses this to follow each deal from receipt to receipt."""
 
     kind: DealKind
     effect: DealEffect
@@ -83,17 +85,17 @@ class Restraint(NamedTuple):
     stops: Literal[
         "payer", "holding", "party", "firm", "claim", "key", "market", "series", "buyers", "minting"
     ]
-    """Whose business it stops:
+    """The business that the order blocks:
 
-    - payer: what a party or account gives.
-    - holding: what an account can no longer cover.
-    - party: what a party gives or gets.
-    - firm: what an exchange or its customers give or get.
-    - claim: what needs a party's credential.
-    - key: what a party signs with its former key.
+    - payer: payments and deliveries from a party or an account.
+    - holding: those that an account can't cover, once a part of its balance is frozen.
+    - party: payments and deliveries from or to a party.
+    - firm: those from or to an exchange or its customers.
+    - claim: business for which a party needs a credential.
+    - key: transactions that a party signs with its former key.
     - market: everything.
     - series: the transfers, trades, issues and buy-backs of one series.
-    - buyers: the purchases that a limit on holders binds.
+    - buyers: the purchases that would exceed a limit on holders.
     - minting: a party's issues of a currency.
     """
     codes: tuple[str, ...] = ()
@@ -147,10 +149,10 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     LINE: ClassVar[str]
     """The template that describes a transaction in words, such as ``"accept trade {id}"``.
 
-    It begins with a verb whose third person adds an "s". ``{field}`` is a field of the body, and a
-    part in brackets is left out unless its fields are set. After a colon, ``owner`` gives an
-    account's owner, ``foreign`` treats the sender's own account as unset, and any other word is the
-    noun of a count.
+    It begins with a verb that takes an "s" in the third person ("accepts"). ``{field}`` inserts a
+    field of the body, and a part in brackets is left out unless its fields are set.
+    ``{field:owner}`` inserts an account's owner, and ``{field:foreign}`` treats the sender's own
+    account as unset. Any other word after the colon is the noun for a count.
     """
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""

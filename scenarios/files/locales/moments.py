@@ -1,11 +1,13 @@
 """Reads the dates and times that other languages write with words: "10 mars 2027", "오후 2:05".
 
-Sample dates and times are formatted in each locale, and a cell is looked up among them by its
-letters. The locales of the scenario's currencies come first, since they load fast and settle words
-such as "lip", which is July in Polish and June in Croatian. Nothing is read if the locales
-disagree.
+There is no grammar for each language. Instead, Babel formats sample dates and times in each locale,
+and a spreadsheet cell is compared with the samples by its letters alone. For example, the French
+sample "25 mars 2033" shows that a cell of the form "number mars number" is a day in March.
 
-A *scope* selects the locales: a set of currency codes for their countries, or None for all.
+A word can differ between languages: "lip" is July in Polish and June in Croatian. So the locales of
+the countries that use the scenario's currencies (``codes``) are tried first, which is also faster.
+Only then are all locales tried. If the locales tried disagree, the cell is not read. A ``scope``
+says which locales to try: a set of currency codes, or None for all.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ _SAMPLE_TIMES: Final = (
     datetime.time(0),  # midnight and noon may have words of their own
     datetime.time(12),
 )
-_LINKS: Final = ("", "den", "d.", "le", "dia", "ที่")
+_WEEKDAY_JOINERS: Final = ("", "den", "d.", "le", "dia", "ที่")
 """The words that may join a weekday to its date."""
 
 _NUMBER: Final = re.compile(r"\d+")
@@ -48,13 +50,14 @@ _CLOCKS: Final = (
     re.compile(rf"(?<![\d.])(?P<h>\d\d?)\.(?P<m>\d\d)(?:\.{_SECONDS})?(?=\D*$)"),
     re.compile(rf"(?<!\d)(?P<h>\d\d?)\s?h\s?(?P<m>\d\d)(?:\s?min\s?{_SECONDS})?(?=\D*$)"),
 )
-_ZONE_LIKE: Final = re.compile(r"\W*[A-Z]{2,5}\W*")
-_MAX_WORDS: Final = 30
+_ZONE_LIKE: Final = re.compile(r"\W*[A-Z]{2,5}\W*")  # may be a time zone, such as "CET"
+_MAX_GAP_CHARS: Final = 30
 """The maximum length of the words between a date and its time, such as "klo" or "下午"."""
 
 
 class _Layout(msgspec.Struct, frozen=True):
-    """The meaning of a date's numbers, such as "dy", and the month that its words name, or 0."""
+    """How to read a date with words. ``fields`` has "d", "m" or "y" for each of its numbers, and
+    ``month`` is the month that its words name, or 0. "25 mars 2033" has ``("dy", 3)``."""
 
     fields: str
     month: int
@@ -68,7 +71,7 @@ def _letters(text: str) -> str:
 
 @lru_cache(maxsize=1024)
 def _shape(text: str) -> tuple[str, ...]:
-    """The letters before, between and after a text's numbers."""
+    """The letters around a text's numbers: "10 mars 2027" has the shape ``("", "mars", "")``."""
     return tuple(map(_letters, _NUMBER.split(text)))
 
 
@@ -78,7 +81,7 @@ def _locales(codes: Codes | None) -> list[Locale]:
 
 @cache
 def _layouts(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
-    """The layouts of dates by their shape, in the currencies' countries or, with None, in all."""
+    """Map the shape of each sample date to its possible layouts, in the locales of ``codes``."""
     from babel.dates import format_date
 
     layouts = defaultdict(set)
@@ -94,7 +97,7 @@ def _layouts(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
 
 @cache
 def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
-    """The hours of the day, by the letters around a time and the hour that it shows."""
+    """Map (letters around a time, hour shown) to the hours that it may mean: ("pm", 2) -> {14}."""
     from babel.dates import format_time
 
     hours = defaultdict(set)
@@ -130,7 +133,7 @@ def _readings(text: str, codes: Codes | None) -> set[tuple[int, int, int]]:
 
 @lru_cache(maxsize=1024)
 def worded_dates(text: str, codes: Codes) -> set[tuple[int, int, int]]:
-    """The year, month and day of each reading of a date with words; none for any other text."""
+    """Return each (year, month, day) that a date with words may mean; none for any other text."""
     numbers = _NUMBER.findall(text)
     has_year = any(len(number) in (2, 4) for number in numbers)
     if len(numbers) not in (2, 3) or not has_year or ":" in text or not any(_shape(text)):
@@ -146,7 +149,7 @@ def _weekdays(codes: Codes | None) -> dict[str, set[int]]:
         for context, width in product(("format", "stand-alone"), ("wide", "abbreviated", "short")):
             for number, name in locale.days[context][width].items():
                 # Portuguese often drops the end of "segunda-feira".
-                for form, link in product((name, name.removesuffix("-feira")), _LINKS):
+                for form, link in product((name, name.removesuffix("-feira")), _WEEKDAY_JOINERS):
                     weekdays[_letters(form + link)].add(number)
     return dict(weekdays)
 
@@ -159,8 +162,8 @@ def weekdays_named(word: str) -> set[int]:
 
 @lru_cache(maxsize=1024)
 def without_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
-    """A date without the weekday before or after it, and the days that this word may mean. Any
-    other text is returned whole."""
+    """Strip a weekday from the start or end of a date. Return the rest, and the days (0 for Monday)
+    that the stripped word may mean. If there is no weekday, return the text and an empty set."""
     before, *others = _NUMBER.split(text)
     if len(others) not in (2, 3) or ":" in text or not _letters(before + others[-1]):
         return text, set()
@@ -181,7 +184,8 @@ def plain_moment(text: str, codes: Codes) -> str | None:
     clock = next(filter(None, (pattern.search(text) for pattern in _CLOCKS)), None)
     if clock is None:
         return None
-    # Weekdays come last, because "du." is the afternoon in Hungarian, but Monday in Uzbek.
+    # A word is first read as a part of the time, and only then as a weekday: "du." is the
+    # afternoon in Hungarian, but Monday in Uzbek.
     for has_weekday, scope in product((False, True), (codes, None)):
         for day, words in _splits(text, clock):
             if not _is_date(without_weekday(day, codes)[0] if has_weekday else day, scope):
@@ -194,14 +198,15 @@ def plain_moment(text: str, codes: Codes) -> str | None:
 
 
 def _splits(text: str, clock: re.Match[str]) -> Iterator[tuple[str, str]]:
-    """Yield the ways to divide a cell into its date and its time with the words that belong to
-    that. The date keeps as many words as it can, as the "日" of "2027年3月10日 下午2:05"."""
+    """Yield the ways to divide a cell into (date, time), the longest date first. A word between
+    them may belong to either: in "2027年3月10日 下午2:05", "日" ends the date, while "下午"
+    means p.m."""
     before, after = text[: clock.start()], text[clock.end() :]
     if first := _NUMBER.search(after):  # the date follows the time
         if not _NUMBER.search(before):
             yield after[first.start() :], text[: clock.end() + first.start()]
         return
-    for cut in range(len(before), max(0, len(before) - _MAX_WORDS) - 1, -1):
+    for cut in range(len(before), max(0, len(before) - _MAX_GAP_CHARS) - 1, -1):
         yield before[:cut].strip(" ,\u060c"), text[cut:]
         if before[cut - 1 : cut].isdecimal():
             return
@@ -215,15 +220,15 @@ def _is_date(text: str, scope: Codes | None) -> bool:
 
 
 def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> set[int]:
-    """The hours of the day that a time may mean, by its hour and its ``words``, in the languages
-    of ``scope``. The scenario's own languages are those of ``codes``."""
+    """Return the hours, 0 to 23, that a time may mean in the locales of ``scope``. ``shown`` is the
+    hour as written, and ``words`` is the time's whole text, such as "오후 2:05"."""
     letters = _letters(words)
     if letters in ("", "h"):
         return {shown}
     if scope is None and _ZONE_LIKE.fullmatch(_NUMBER.sub("", words)):
         return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
     hours = _hours(scope).get((letters, shown), set())
-    # An afternoon hour stands, unless its word is also a weekday in the scenario's own languages.
+    # A word for p.m. is accepted, unless it is also a weekday in the scenario's own languages.
     if shown + 12 in hours and letters not in _weekdays(codes):
         return hours
     # Only its capitals tell the German Saturday, "Sa", from the Vietnamese morning, "SA".

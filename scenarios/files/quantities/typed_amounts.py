@@ -1,14 +1,17 @@
-"""Reads an amount as people type it, such as "Rs 5 crore", with the parsers of a table's cells.
+"""Reads an amount as people type it, such as "Rs 5 crore", and rewrites it in plain notation.
 
-The result is in the *plain notation* of ``scenarios.values.money``, such as "50000000 PKR". Most
-amounts are plain already, so the parsers are imported only for the others. An amount is in a
-currency or in a *series*, which is one issue of a bond or commodity.
+The *plain notation* of ``scenarios.values.money`` is a number and an asset, as in "50000000 PKR".
+The asset is a currency or a *series* (one issue of a bond or commodity). A series has three forms:
+"1.50 PKR TB" is a face value of the bill TB, "150 TB" is the same in minor units, and "0.150 GOLD"
+is a quantity of a commodity. A *scale* is a word such as "million" or "crore".
 
-In a table, the other cells of a column can settle an ambiguity. A typed amount stands alone, so
-every ambiguity is an error.
+The parsers are those for spreadsheet cells. They are imported only when needed, since most amounts
+are plain already. In a spreadsheet, the other cells of a column can settle an ambiguity. A typed
+amount stands alone, so every ambiguity is an error.
 
-``"1,000 PKR"`` is a thousand rupees. Such a single comma is refused as ambiguous for precious
-metals, for currencies with three or more decimals, and before a scale, as in ``"1,500 million"``.
+For example, ``"1,000 PKR"`` is a thousand rupees. But where three decimals are usual, the comma
+could be a decimal mark. So it is refused for precious metals, for currencies with three or more
+decimals, and before a scale, as in ``"1,500 million"``.
 """
 
 from __future__ import annotations
@@ -41,10 +44,10 @@ _THOUSANDS: Final = re.compile(r"[1-9][0-9]{0,2},[0-9]{3}")
 class TypedAmounts:
     """Rewrites the typed amounts of one market in plain notation.
 
-    ``codes`` are its currencies, and ``tokens`` the decimal places of its tokens. ``series`` gives
-    each series' currency, or its unit if it is a commodity. With ``comma_thousands``, "50,000" is
-    fifty thousand, unless three decimals are usual there, as in ounces and in the ``precious``
-    series.
+    ``codes`` are the market's currencies, and ``tokens`` maps its own cash tokens to their decimal
+    places. ``series`` maps each series to its currency, or to its unit if it is a commodity. With
+    ``comma_thousands``, "50,000" is fifty thousand, except for assets that are usually written with
+    three decimals, such as those in ounces and the series listed in ``precious``.
     """
 
     def __init__(
@@ -90,6 +93,7 @@ class TypedAmounts:
         return text[:1].isdecimal() and bool(split_unit(text)[1]) and not is_asset
 
     def _is_plain(self, asset: str, series: str = "") -> bool:
+        """Whether the one or two words after a number are already in plain notation."""
         is_cash = asset in CURRENCIES or asset in self._tokens
         if not series:
             return is_cash or asset in self._series
@@ -97,33 +101,36 @@ class TypedAmounts:
             return is_cash
         from scenarios.files.quantities.money_words import SCALES
 
+        # "5 PKR million" has the shape of "5 PKR TB", but its last word is a scale.
         return series.lower() not in SCALES
 
     def _in_own_unit(self, text: str) -> str:
-        """As ``_rewritten``, but also reads "5 bbl OIL", and converts "500 kg WHEAT" to tonnes."""
+        """Rewrite an amount like ``_rewritten``, but first convert a commodity's quantity to the
+        unit of its series: "500 kg WHEAT" becomes 0.500 if WHEAT is counted in tonnes."""
         rest, _, series = text.rpartition(" ")
         series_unit = self._series.get(series, "")
-        number, typed = split_unit(rest.removesuffix(" of"))
-        if series_unit not in COMMODITY_UNITS or series_unit == OUNCES or not typed:
+        number, typed_unit = split_unit(rest.removesuffix(" of"))
+        if series_unit not in COMMODITY_UNITS or series_unit == OUNCES or not typed_unit:
             return self._rewritten(text)
         if series_unit == PLAIN_UNITS:
             raise UnitError(f"{series} has no unit; state one as `unit` on the series")
-        if (size := size_in(series_unit, typed)) is None:
+        if (size := size_in(series_unit, typed_unit)) is None:
             raise UnitError(f"expected {series} in {series_unit}")
         plain = self._rewritten(f"{number} {series_unit} {series}")
         quantity = plain.removesuffix(f" {series}")
-        if typed == series_unit or not re.fullmatch(r"[0-9.]+", quantity):
+        if typed_unit == series_unit or not re.fullmatch(r"[0-9.]+", quantity):
             return plain
-        exact = 1000 * Fraction(quantity) * size
-        if exact and not round(exact):
+        thousandths = 1000 * Fraction(quantity) * size
+        if thousandths and not round(thousandths):
             raise UnitError(f"expected at least 0.001 {series_unit}")
-        return f"{_in_thousandths(round(exact))} {series}"
+        return f"{_in_thousandths(round(thousandths))} {series}"
 
     def _rewritten(self, text: str) -> str:
         """An amount in plain notation; "" if the text has no number or no known asset."""
         from scenarios.files.decoding.sheets import MAX_TEXT
         from scenarios.files.formats import decimal_mark, plain_sign, written
 
+        # Split the text into a series, a number, and the words that state its scale and currency.
         rest, _, series = text.rpartition(" ")
         series_unit = self._series.get(series, "")
         number = written(plain_sign(rest.removesuffix(" of") if series_unit else text))
@@ -139,6 +146,7 @@ class TypedAmounts:
         scale, currency = self._unit(unit, text, series_unit)
         if not (currency or series_unit):
             return ""
+        # Decide whether a lone comma, as in "1,500", separates thousands.
         has_thousandths = scale == 1 and places_of(currency or series_unit, self._tokens) >= 3
         # Precious metals and the dinar are quoted to three decimals, but wheat is not.
         is_precious = series_unit == OUNCES or series in self._precious
@@ -150,6 +158,7 @@ class TypedAmounts:
         else:
             value = _number(number.digits, has_thousandths=has_thousandths)
             has_decimals = decimal_mark(number.digits).replace("?", ".") in set(number.digits)
+        # Apply the scale without rounding, and write the result.
         unrounded = Context(prec=2 * MAX_TEXT)
         value = unrounded.multiply(Decimal(f"{number.sign}{value:f}{number.power}"), scale)
         digits = f"{value.normalize(unrounded):f}"
@@ -160,18 +169,20 @@ class TypedAmounts:
         is_bare = scale == 1 and not (is_weight or has_decimals)
         if is_bare and (doubt := self.doubt(f"{digits} {series}")):
             raise UnitError(doubt)
+        # A decimal point marks major units; a whole number would be read as minor units.
         return f"{digits} {series}" if "." in digits else f"{digits}.0 {series}"
 
-    def _unit(self, unit: str, text: str, own: str) -> tuple[int, str]:
-        """The scale, and the currency or "", in the ``unit`` of the amount ``text``. ``own`` is the
-        currency of its series, if any. Raises ``ValueError``."""
+    def _unit(self, unit: str, text: str, series_currency: str) -> tuple[int, str]:
+        """Read the scale and the currency from ``unit``, the words around the number in ``text``.
+        "Rs crore" gives (10000000, "PKR"). The currency is "" if none is named. If a sign fits
+        several currencies, ``series_currency`` is preferred. Raises ``ValueError``."""
         from scenarios.files.decoding.sheets import words
         from scenarios.files.formats import stray_symbol
         from scenarios.files.locales.cldr import signs_of
         from scenarios.files.quantities.local_scales import local_meaning
         from scenarios.files.quantities.money_words import MINOR, SCALES, unit_of, with_codes
 
-        meanings: list[set[str]] = []
+        meanings: list[set[str]] = []  # for each code or sign, the currencies that it may mean
         others = []
         for place, word in enumerate(unit.split()):
             leads = place == 0 and text.startswith(word)
@@ -182,7 +193,8 @@ class TypedAmounts:
             else:
                 others.append(word)
         rest = " ".join(others)
-        if meanings and "/" not in rest:  # beside a code, K is no sign
+        # Replace currency signs by codes. But next to a currency, "K" is a scale and not a sign.
+        if meanings and "/" not in rest:
             coded = rest
         else:
             coded = with_codes(f"({rest})", self._codes)[1:-1]
@@ -198,7 +210,7 @@ class TypedAmounts:
         if not meanings:
             return stated.scale or 1, ""
         named = set.intersection(*meanings)
-        fitting = sorted(named & {own} or named & self._codes or named)
+        fitting = sorted(named & {series_currency} or named & self._codes or named)
         if len(fitting) != 1:
             meant = " or ".join(fitting) or "several things"
             raise UnitError(f'"{unit}" may mean {meant}; write one currency code')
@@ -207,7 +219,8 @@ class TypedAmounts:
         return stated.scale or 1, fitting[0]
 
     def doubt(self, text: str) -> str:
-        """Why an amount in plain notation misleads, with the spellings of both readings; or ""."""
+        """Return a warning if an amount in plain notation probably doesn't mean what was intended,
+        or else "". The warning shows how to write each of the two possible meanings."""
         from scenarios.files.formats import decimal_mark
 
         number, *assets = plain_words(text) or [""]
@@ -221,9 +234,10 @@ class TypedAmounts:
                 "a whole number beside a series counts minor units; "
                 f'write "{minor}" for that, or "{major}"'
             )
+        # In "1.500 EUR", the point may have been meant to separate thousands.
         if decimal_mark(number) == "?" and places_of(unit, self._tokens, default=3) < 3:
             if not number.endswith("0"):
-                return ""  # it is refused for its decimals
+                return ""  # it has too many decimals, which is reported as an error elsewhere
             name = " ".join(assets if unit == asset else (unit, asset))
             return (
                 "the point is read as a decimal mark, but may mark thousands; "
@@ -276,7 +290,7 @@ def _number(digits: str, *, has_thousandths: bool) -> Decimal:
         whole, part = re.split("[.,]", digits)
         thousands, decimals = int(whole + part), part.rstrip("0") or "0"
         if len(decimals) == 3 and not has_thousandths:
-            decimals += "0"  # or the answer would raise the same question
+            decimals += "0"  # with three decimals, the suggested spelling would be ambiguous too
         raise UnitError(
             f'the separator in "{digits}" may mark thousands or decimals; write {thousands} or '
             f"{thousands:,}.00 for thousands, and {whole}.{decimals} for decimals"

@@ -1,9 +1,11 @@
-"""Warns where an older scenario relies on defaults that schema 3 of the file format changes.
+"""Warns where a scenario silently depends on defaults for Pakistan's bond market.
 
-Before schema 3, even a genesis that includes no other took Pakistan's rules: its cap on the value
-of all issues, its auction rules, and its country code for parties. To find out whether that
-matters, this module compares the plan with one for a *neutral* genesis without those rules. It also
-warns if a holder's coupons go to an account from which the holder never pays.
+In file formats before ``schema = 3``, a genesis got Pakistan's rules even if it didn't ask for
+them: a cap on the value of all issues, auction rules, and Pakistan as each party's country. This
+module builds a second, *neutral* genesis with the defaults of schema 3, and warns wherever the
+planned transactions would fare differently under the two.
+
+It also warns if a holder's coupons go to an account from which the holder never pays.
 """
 
 from __future__ import annotations
@@ -56,10 +58,12 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
         )
     yield from _stranded_income(scenario, context)
     yield from unequal_coupon_warnings(scenario, context)
+    # Compare only if the genesis includes no preset and the scenario still has the old defaults.
     if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
+        # Version 5 of the ledger's rules is needed too, for a genesis without Pakistan's defaults.
         neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), context.keys)
-        for find in (_cap, _auction_policies, _countries):
-            if text := next(find(context, neutral), ""):
+        for describe in (_cap, _auction_policies, _countries):
+            if text := next(describe(context, neutral), ""):
                 yield f"{text}, or set {new_defaults_setting(scenario)}"
 
 
@@ -74,6 +78,7 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
         cents[balance.asset] += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
     for issue in (issue for issue in issues(context) if issue.series in known):
         series = known[issue.series].series
+        # Value the issue in US cents, at the exchange rate or metal price fixed for it.
         values = {name: value for name, (_, value) in issue.fixings.items()} | {USD: UNIT_E4}
         rate_e4 = values.get(genesis.currency if series.metal else series.currency)
         if rate_e4 and series.metal:
@@ -93,9 +98,11 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
 def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
     """Describe the allotments and bids that Pakistan's auction rules change."""
     types, known = ("AUCTION_OPEN", "BID", "AUCTION_ALLOT"), context.definitions()
+    # Auction id -> its ceiling for non-competitive bids, under the actual and the neutral genesis.
     ceilings: dict[str, list[int]] = {}
-    others = outline(replace(context, genesis=neutral), types)
-    for (index, body), (_, other) in zip(outline(context, types), others, strict=False):
+    # ``outline`` yields the planned transactions of these types, each with its workload's index.
+    neutral_plan = outline(replace(context, genesis=neutral), types)
+    for (index, body), (_, other) in zip(outline(context, types), neutral_plan, strict=False):
         entry = workload_name(context.workloads, index)
         match body:
             case tx.AuctionOpen() if body.series in known:
@@ -143,19 +150,22 @@ def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
 def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
     """Warn if income reaches another account than the one from which its holder pays."""
     accounts, is_new = merged(scenario).accounts, has_new_defaults(scenario)
+    # By securities account: the cash accounts that pay for its purchases, and that get its income.
     paying = {holding: [cash] for holding, cash in usual_cash_accounts(accounts).items()}
     paying |= paying_accounts(accounts, scenario.workload)
-    paid = {account.id: account.cash_account or account.id for account in context.genesis.accounts}
+    credited = {
+        account.id: account.cash_account or account.id for account in context.genesis.accounts
+    }
     stranded = {
         account.id: cash
         for account in accounts
         for cash in paying.get(account.id, ())
-        if account.cash_account is None and cash != paid[account.id]
+        if account.cash_account is None and cash != credited[account.id]
     }
     if stranded and (holders := sorted(stranded.keys() & _earners(context))):
         first, rest = holders[0], listed(holders[1:], 2)
         yield (
-            f"coupons and redemptions go to {paid[first]}, but its owner pays from "
+            f"coupons and redemptions go to {credited[first]}, but its owner pays from "
             f"{stranded[first]}{rest and f' (likewise for {rest})'}; state the cash_account of "
             f"{first}{'' if is_new else f', or set {new_defaults_setting(scenario)}'}"
         )

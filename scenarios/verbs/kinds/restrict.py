@@ -26,12 +26,13 @@ def _sender(planning: Planning, verb: Verb) -> str:
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
+    """Validate the verb, and return its one transaction with the sender and the co-signer."""
     verb, genesis = request.verb, planning.surroundings.genesis
     issuer, sender = _issuer(planning, verb), _sender(planning, verb)
-    is_stateless = any(
+    has_no_country = any(
         party.id == issuer and party.country == UNKNOWN_COUNTRY for party in genesis.parties
     )
-    if is_stateless and verb.max_abroad not in (None, LIFTED):
+    if has_no_country and verb.max_abroad not in (None, LIFTED):
         problem = f"the issuer {issuer} has no country, so no holder counts as abroad"
         raise VerbError("max_abroad", f"{problem}; give it a `country`, or set genesis.country")
     if isinstance(verb.hold_days, int) and not planning.surroundings.days.has_days:
@@ -41,6 +42,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
 
 
 def _body(verb: Verb) -> tx.SeriesRestrict:
+    """Convert the verb's limits to ledger fields: None lifts one, and "20%" becomes fixed-point."""
     if not verb.limits:
         fields = ", ".join(LIMITS_BY_NAME)
         raise VerbError("", f"restrict has no valid limit; give one or more of {fields}")

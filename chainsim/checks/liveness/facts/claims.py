@@ -1,9 +1,10 @@
-"""Derives each validator's last claims, and the votes on which validators differ, for a stall
-report.
+"""Helps explain why a user's protocol stalled: finds each validator's last known state, and the
+votes on which validators disagreed.
 
-A *claim* is a key and a value that a user's protocol states for the checks, such as ``vote2/4/0 =
-"a"``. The key's *family* is its name without height and round: ``vote2``. A *step* is a tuple
-(time, node, event, effects) for one event that a node handled.
+The checks can't read such a protocol's messages. Instead, its nodes report *claims*, which are keys
+with values: ``vote2/4/0 = "a"`` says that the node's second vote at height 4, round 0, was for "a".
+The key's *family* is its name without height and round: ``vote2``. A *step* is a tuple (time, node,
+event, effects) for one event that a node handled.
 """
 
 from __future__ import annotations
@@ -36,8 +37,8 @@ Vote = tuple[str, NodeId, object]
 
 
 def last_claims(steps: Iterable[Step]) -> tuple[tuple[str, str], ...]:
-    """The last (key, value) that one validator claimed about itself in each of the families that it
-    used most recently."""
+    """One validator's latest claim in each family, as (key, value), for its most recent
+    families."""
     latest: dict[str, Claim] = {}
     for _, claim in _own_claims(steps):
         family = SLOT.sub("", claim.key)
@@ -69,6 +70,7 @@ def conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
 
 
 def _own_claims(steps: Iterable[Step]) -> Iterator[tuple[NodeId, Claim]]:
+    """Yield (node, claim) for the claims that a node makes about its own state."""
     for _, node, _, effects in steps:
         for claim in (effect for effect in effects if isinstance(effect, Claim)):
             if claim.scope == "node" and claim.rule not in ("backed", "covers"):
@@ -83,8 +85,9 @@ def _sent_values(steps: Iterable[Step]) -> Iterator[Vote]:
 
 
 def _votes_in(packet: Packet, sender: NodeId) -> Iterator[Vote]:
+    """Yield a vote for each text field of a message, with a key like that of a claim."""
     values = packet.mutable_values()
-    # The phase of an enclosed certificate is not that of the message.
+    # Use only top-level phase fields: a nested one belongs to an enclosed certificate.
     phases = [values.get(name) for name in PHASE_FIELDS if packet.mutable.get(name) == (name,)]
     slot = "/".join(map(str, (kind_of(packet), *phases, packet.sequence, packet.view)))
     for name, value in values.items():

@@ -25,25 +25,24 @@ TRIGGERS: Final[dict[str, int]] = {
     "view-change-started": 2,
     "new-view-entered": 2,
 }
-"""Events that a fault may wait for, each with the highest occurrence at one validator to wait
-for."""
+"""The events that can trigger a fault -> the largest n drawn for "its nth time at a validator"."""
 OPAQUE_TRIGGERS: Final = {"committed": 8, "executed": 8, "persisted": 16, "timer-fired": 16}
-"""The events and highest occurrences for an *opaque* protocol, whose steps the simulator can't
-see."""
+"""Replaces ``TRIGGERS`` for an *opaque* protocol, whose messages the simulator can't read."""
 ELECTION_TRIGGERS: Final = {SENT: 48, LEADER_ELECTED: 1}
 """Further events of protocols that elect their leaders."""
 MAX_MILESTONE_COUNT: Final = 8
-"""Maximum trigger count for a protocol's own milestones."""
+"""The largest n for a *milestone*, an event that a protocol declares and reports itself."""
 
 _LONGEST_TIMEOUTS: Final = 6
 """The longest duration of a fault, in time-outs."""
-_OCTAVES: Final = 8
+_HALVINGS: Final = 8
 """A fault's duration is halved 0 to 7 times, with equal probability. The shortest is a few
 hundredths of a time-out, about one message trip."""
 
 
 class Draw:
-    """The state for generating a scenario's random faults: streams, validators, fault budget."""
+    """The state for generating one scenario's faults: the random number streams, the validators,
+    and the budget, which keeps the number of Byzantine validators within f."""
 
     def __init__(
         self,
@@ -55,9 +54,10 @@ class Draw:
     ) -> None:
         self.stream: Final = stream
         self.rare: Final = rare or stream
-        """A stream for rare choices, so that they don't change other draws."""
+        """A separate stream for rare choices, so that making one doesn't shift the main stream."""
         self.later: Final = later
-        """The stream for coalitions and occasional behaviours; None disables them."""
+        """The stream for attacks by several validators together, and for other occasional Byzantine
+        behaviours. If it is None, no such faults are generated."""
         self.cast: Final = cast
         """The validators, the protocol and the length of a time-out."""
         self.model: Final = model
@@ -76,10 +76,10 @@ class Draw:
         """The validators affected by the membership or key changes of ``kind`` generated so far."""
         return [validator for change, validator in self.changes if change == kind]
 
-    def some(self, most: int) -> tuple[str, ...]:
-        """Draw one to ``most`` validators, in proposer order; small counts are more likely."""
+    def some(self, max_count: int) -> tuple[str, ...]:
+        """Draw one to ``max_count`` validators, in proposer order; few are likelier than many."""
         count = 1
-        while count < most and self.stream.chance(400_000):
+        while count < max_count and self.stream.chance(400_000):
             count += 1
         chosen = self.stream.sample(self.cast.ids, count)
         return self.ordered(chosen)
@@ -92,13 +92,14 @@ class Draw:
         """Draw a fault's duration, of at least a millisecond."""
         longest_us = self.cast.timeout_us * _LONGEST_TIMEOUTS
         length_us = longest_us * self.stream.between(512, 1024) // 1024
-        return max(1_000, length_us >> self.stream.below(_OCTAVES))
+        return max(1_000, length_us >> self.stream.below(_HALVINGS))
 
     def moment_us(self) -> int:
         """Draw a fault's start time. Most cluster around a few moments, so that faults overlap: a
         protocol may survive each fault alone, but not their combination."""
         if self.stream.chance(300_000):
             return 1 + self.stream.below(self.begin_us)
+        # Start at most 2, 1, 1/2, ... or 1/16 time-outs after one of the centres.
         within_us = max(1, self.cast.timeout_us * 2 >> self.stream.below(6))
         return 1 + self.stream.pick(self._centres) + self.stream.below(within_us)
 
@@ -109,7 +110,8 @@ class Draw:
         return {"at": self.moment_us()}
 
     def trigger(self, fields: dict[str, Any]) -> When:
-        """Pick a protocol event that starts a fault, often at the validator that the fault hits."""
+        """Pick a protocol event that starts a fault. ``fields`` are the fault's arguments so far;
+        if they name its targets, the event is often one at a target."""
         stream, protocol = self.stream, self.cast.protocol
         triggers = OPAQUE_TRIGGERS if protocol.opaque else TRIGGERS
         triggers = triggers | dict.fromkeys(protocol.milestones, MAX_MILESTONE_COUNT)
@@ -144,7 +146,7 @@ class Draw:
         Returns a fault's ``node`` field."""
         honest = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
         honest_leaders = {id_ for id_ in honest if id_ in self.cast.listed_leaders}
-        if len(honest_leaders) == 1:  # the fault budget would refuse to corrupt the last one
+        if len(honest_leaders) == 1:  # a scenario is invalid if all its leaders are Byzantine
             honest = [id_ for id_ in honest if id_ not in honest_leaders] or honest
         honest = [id_ for id_ in honest if id_ in among] or honest
         victim = self.stream.pick(honest)
@@ -160,7 +162,7 @@ class Draw:
 
     def ends(self) -> dict[str, Any]:
         """Pick the endpoints of a link fault, as its ``from`` field, ``to`` field, or both."""
-        which = self.stream.below(3)
+        which = self.stream.below(3)  # 0: only the senders, 1: only the receivers, 2: both
         fields: dict[str, Any] = {}
         if which != 1:
             fields["from_"] = self.some(len(self.cast.ids))

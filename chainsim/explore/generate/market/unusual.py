@@ -1,9 +1,10 @@
-"""Gives some small markets what a scenario seldom has: the end of a month or of the calendar,
-uncommon terms of series, and uncommon relations between parties.
+"""Adds rare features to randomly generated markets, so that the ledger's edge cases get tested.
 
-``small_market`` applies these changes to the scenarios with which the ledger is tested alone. A
-*series* is a bond, a bill or a commodity token. Its rules may list *topics*: claims such as
-"accredited" that a trusted firm must have made about each holder.
+``small_market`` generates small scenarios on which the ledger runs alone, without consensus. This
+module changes some of them: it starts them at the end of a month, gives their series uncommon
+terms, or relates their parties in uncommon ways. A *series* is a bond, a bill or a commodity token.
+Its rules may list *topics*: attestations such as "accredited" that each holder needs from a trusted
+firm.
 """
 
 from __future__ import annotations
@@ -38,9 +39,9 @@ from scenarios.values.money import Amount, parse_amount, show_amount
 ODDS: Final = 3
 """One small market in this many gets each kind of change, independently of the others."""
 RARE_ODDS: Final = 10
-"""One small market in this many gets a change that makes the ledger refuse whole deals."""
+"""The lower odds of a second issuer, which makes the ledger refuse whole deals."""
 LAST_MONTHS: Final = (1, 2, 7, 12)
-"""The months at whose end a run may start: long ones, February, and the last of the calendar."""
+"""The months at whose end a run may start: two long ones, February, and the end of the year."""
 TINY_DENOMINATION: Final = 5
 """In minor units. The coupon of one such unit is less than a minor unit, so rounding decides."""
 SECOND_ISSUER: Final = "second-issuer"
@@ -56,7 +57,8 @@ def at_end_of_month(scenario: Scenario) -> Scenario:
     # Count back a few days from the first of the following month, and move to a business day.
     next_month = add_months(date(old.year + 1, 1, 1), stream.pick(LAST_MONTHS))
     start = payment_day(next_month - timedelta(stream.between(3, 7)), closed_days(spec))
-    # With a holiday, the calendar covers only that year, so the days of the next can't be opened.
+    # A calendar that lists holidays covers only their years. So a run that starts in December also
+    # tests that the ledger refuses to open days beyond its calendar.
     holiday = start + timedelta(stream.pick((-7, 1, 2)))
     # The exchange rates (``fx``) move with the start.
     fx = tuple(replace(fix, date=fix.date + (start - old)) for fix in scenario.genesis.fx)
@@ -89,7 +91,8 @@ def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> Ser
         return series
     new_terms = replace(
         series.terms or TermsSpec(),
-        day_count=stream.pick(get_args(terms.DayCount)[1:]),  # a bill can't have the first
+        # The first day count, ACT/ACT-ICMA, is left out because a bill can't have it.
+        day_count=stream.pick(get_args(terms.DayCount)[1:]),
         business_day=stream.pick(get_args(terms.BusinessDay)),
         rounding=stream.pick(get_args(terms.Rounding)),
     )
@@ -108,13 +111,14 @@ def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> Ser
         # A last period of a few days puts two record dates into one run.
         maturity = add_months(series.issue_date, 12) + timedelta(stream.between(1, 3))
         return replace(series, maturity_date=maturity, terms=replace(new_terms, stub="short-last"))
-    # The series is held already, but an auction has yet to set its coupon.
+    # Otherwise, test a series that has holders although an auction has yet to set its coupon.
     new_terms = replace(new_terms, coupon_type="fixed", bids="coupon")
     return replace(series, coupon=Decimal(0), terms=new_terms)
 
 
 def _with_longer_rules(series: SeriesSpec) -> SeriesSpec:
-    """Put a further entry first in a series' lists of countries and topics, if it has any."""
+    """Put another entry first in a series' lists of countries and topics, if it has any. That
+    catches code which looks only at a list's first entry."""
     rules = series.rules or RulesSpec()
     if rules.countries:
         rules = replace(rules, countries=tuple(dict.fromkeys(("AE", *rules.countries))))

@@ -1,12 +1,14 @@
-"""The search strategy ``stale``: messages arrive after their receiver has moved on, or again and
-again.
+"""The fault-search strategy ``stale``: it delivers messages late, or repeats old ones.
 
-A message of an earlier view is most dangerous just after its receiver has voted in a later one.
-That moment lasts for one round trip, so a random delay hardly ever hits it. ``Holder`` works with
-any protocol: it takes the kinds of message before the first decision as the *phases*, and holds one
-phase back (with a ``mangle`` fault) until its receiver has sent another in a later view.
+A message of an earlier view is most dangerous just after its receiver has voted in a later view.
+That moment lasts for one round trip, so a random delay hardly ever hits it. ``Holder`` aims at it,
+by adding faults while the run executes.
 
-In some runs a Byzantine leader *stalls*: it repeats one message instead of taking its next step.
+It needs no knowledge of the protocol. The message types that it sees before the first decision are
+taken as the protocol's *phases*, such as PRE-PREPARE, PREPARE and COMMIT. A ``mangle`` fault then
+holds back the messages of one phase, until their receiver has sent a message in a later view.
+
+In some runs a Byzantine leader also *stalls*: it repeats one message instead of sending the next.
 """
 
 from __future__ import annotations
@@ -51,13 +53,14 @@ def run_to_hold(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     scenario = short_run(base, replace(model, byzantine=0), seed, "stale", RUN_LENGTHS)
     if BYZANTINE not in kinds or ("mangle" in kinds and not stream.chance(STALLED)):
         return scenario
-    # A later validator may never lead. The fault has no end, because the others must end the stall.
+    # Pick one of the first two leaders, since the others may never get a turn in a short run. The
+    # fault has no end, because it is up to the honest validators to depose the leader.
     node, chance = stream.pick(cast_of(scenario).leaders[:2]), stream.pick((PPM // 2, PPM))
     return with_faults(scenario, [ByzantineFault(node=node, behaviour=STALL, chance=chance)])
 
 
 class Holder(Aimer):
-    """Holds messages after each decision, while a run executes."""
+    """Watches a run, and after each decision adds faults that hold back messages of the next."""
 
     def __init__(self, scenario: Scenario, model: FaultModel) -> None:
         super().__init__(scenario, model)
@@ -66,10 +69,10 @@ class Holder(Aimer):
         """The types of message, besides the phases, that are sent during the warm-up, such as
         heartbeats. They may carry the content of a held message."""
         self._warm_up_us: Final = self._cast.timeout_us * 9 // 8
-        """The end of the warm-up. By then periodic messages have been sent, but those of a view
-        change mostly haven't."""
+        """The end of the warm-up, in which message types are learnt. At just over one time-out, it
+        includes the periodic messages, but mostly not those of a view change."""
         self._until_us = self._warm_up_us
-        """No further whole phase is held before this time."""
+        """The earliest time at which a whole phase may be held again."""
 
     def faults_for(self, sending: Sending) -> list[Fault]:
         """Learn the protocol's types of message; add no fault."""
@@ -82,12 +85,13 @@ class Holder(Aimer):
 
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
         """Hold one message of the next decision, or a whole phase, which forces a view change."""
-        is_new, self._decided = sequence > self._decided, max(sequence, self._decided)
+        is_new = sequence > self._decided
+        self._decided = max(sequence, self._decided)
         if not (is_new and self._phases and self._faults_left > 0 and "mangle" in self._kinds):
             return []
         stream, ids = self._stream, self._cast.ids
-        is_typical = self._chance(75)
-        hold = self._drawn_hold(now_us, is_typical=is_typical)
+        is_typical = self._chance(75)  # per cent; the other holds are drawn more freely
+        hold = self._draw_hold(now_us, is_typical=is_typical)
         faults: list[Fault] = [replace(hold, to=(stream.pick(ids),), nth=1)]
         if now_us > self._until_us and self._chance(80):
             self._until_us = hold.until or 0
@@ -99,8 +103,12 @@ class Holder(Aimer):
         self._faults_left -= len(faults)
         return faults
 
-    def _drawn_hold(self, now_us: int, *, is_typical: bool) -> Mangle:
-        """Draw a phase to hold. It typically arrives just when that of a later view is due."""
+    def _draw_hold(self, now_us: int, *, is_typical: bool) -> Mangle:
+        """Draw the phase to hold, and the phases whose messages in a later view release it.
+
+        A typical hold ends when the receiver sends the phase before the held one. The stale message
+        then arrives just when the receiver expects a fresh one of the same type.
+        """
         stream, count = self._stream, len(self._phases)
         # The first phase only proposes and the last one decides, so prefer those in the middle.
         held = median_high(stream.below(count) for _ in range(3))

@@ -1,7 +1,8 @@
-"""Ties receipts and settlements to the scenario's verbs, so that the summary can name them.
+"""Finds which scenario actions caused a run's receipts and settlements, for the summary's wording.
 
-A *verb* is an action such as ``pay`` or ``issue``, which sends all the transactions that it needs.
-Each planned transaction is a *step*.
+A *verb* is a scenario action such as ``pay`` or ``issue``, which sends several transactions, its
+*steps*. The summary should speak of the verb that the user wrote, for example of "an issue" and not
+of the auction that carries it out. A *settlement* is one movement of value.
 """
 
 from __future__ import annotations
@@ -18,19 +19,20 @@ from scenarios.verbs.outcome import is_harmless
 
 
 def is_incidental(row: RequestRow, requests: Requests) -> bool:
-    """Whether a request was refused in a way that doesn't decide its verb's outcome.
+    """Whether a request was refused, but its refusal should not be reported as the verb's failure.
 
-    That is so for a clean-up after a failure, a step that was given up, and a price that the day
-    already has.
+    There are three such cases: fixing a price for a day that has one already, cleaning up after the
+    verb has failed, and a step at which the simulator gave the verb up.
     """
     if not row.code.startswith("E_"):
         return False
-    is_fixed = verb_of(row) and is_harmless(row.type, row.code)
-    return bool(is_fixed) or row.cleans_up is not None or row.step in requests.stops
+    is_price_fixed = verb_of(row) and is_harmless(row.type, row.code)
+    return bool(is_price_fixed) or row.cleans_up is not None or row.step in requests.stops
 
 
 def tallies(requests: Requests) -> tuple[StepTally, ...]:
-    """Counts the receipts that belong to a verb or name a limit, by type, code, verb and limit."""
+    """Counts the receipts by type, code, verb and limit. Only two sorts are counted: those of a
+    verb's steps, and those that name a limit on a series' holders."""
     rows = (row for row in requests.rows if row.chain_code and not is_incidental(row, requests))
     counts = Counter((row.type, row.chain_code, verb_of(row), limit_in(row.detail)) for row in rows)
     return tuple(
@@ -41,15 +43,17 @@ def tallies(requests: Requests) -> tuple[StepTally, ...]:
 
 
 def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
-    """The groups of settlements that came only from verbs, and so can be named after them."""
+    """The groups of settlements, by kind and series, in which every settlement came from a verb."""
     tables = result.measures.tables
     ids = {row.plan.verb.id for row in tables.requests.planned if row.plan and row.plan.verb}
-    only_verbs: dict[VerbBusiness, bool] = {}
+    only_verbs: dict[VerbBusiness, bool] = {}  # group -> whether all its settlements are of verbs
     for row in tables.settlements.rows if ids else ():
         key = VerbBusiness(row.kind, row.series)
         is_verb = row.reference in ids or bool(verb_of(row.plan.origin))
         only_verbs[key] = only_verbs.get(key, True) and is_verb
-    for total in result.money.details.totals:  # a workload may auction a series that a verb issues
+    # A group is mixed if, say, a workload auctions a series that a verb also issues. The verb's own
+    # part then becomes a separate group, identified by its reference.
+    for total in result.money.details.totals:
         if total.reference in ids and not only_verbs.get(VerbBusiness(total.kind, total.series)):
             only_verbs[VerbBusiness(total.kind, total.series, total.reference)] = True
     return tuple(key for key, is_verb in only_verbs.items() if is_verb)

@@ -1,15 +1,17 @@
-"""Says what a coalition of validators can do, and which roles, cities or owners form one.
+"""Computes how many colluding validators (a *coalition*) it takes to halt, censor or fork a
+network, and which roles, cities or owners control that many.
 
-Of n validators with quorum Q, ``n - Q + 1`` silent ones leave no quorum, and ``2Q - n`` Byzantine
-ones fill the overlap of two quorums. Both numbers depend on the epoch. If only crashes are
-tolerated, one Byzantine leader is enough for a fork, because followers believe it.
+With n validators and quorum Q:
 
-A coalition of ``f + 1`` can also take the lead: its members call for the next view that one of them
-leads, and honest validators must join, since they take one of the callers to be honest.
+- ``n - Q + 1`` validators halt the network by staying silent, because the rest are no quorum.
+- ``2Q - n`` Byzantine validators can fork it, because two quorums may have only them in common. If
+  the protocol tolerates only crashes, one Byzantine leader is enough, because followers believe it.
+- ``f + 1`` can make one of themselves the leader. They all ask for a view that a member leads, and
+  honest validators must join a view change that ``f + 1`` ask for.
 
-If ``consensus.leaders`` restricts who may lead, it also matters which validators a coalition has.
-With all leaders, it alone decides what is proposed. With none, it can only withhold votes and
-depose leaders.
+A leader can *keep a request out* (censor it) by never proposing it. If ``consensus.leaders``
+restricts who may lead, a coalition with all the leaders alone decides what is proposed. One with no
+leader can only withhold votes and depose leaders.
 """
 
 from __future__ import annotations
@@ -38,7 +40,7 @@ from scenarios.tables.expect_spec import Group
 from scenarios.tables.table import ROLES
 
 MAX_GROUPS: Final = 4
-"""Larger coalitions aren't listed: there would be thousands among many cities."""
+"""The most roles, cities or owners in a listed coalition. Larger ones could number thousands."""
 GROUPINGS: Final[dict[str, Callable[[Validator], str]]] = {
     "role": attrgetter("role"),
     "city": attrgetter("city"),
@@ -102,7 +104,8 @@ class Threshold(msgspec.Struct, frozen=True):
     certain: int | None
     """The fewest members with which the goal is certain."""
     max_members: int | None = None
-    """The largest coalition that leaves the honest validators at which the goal aims, if any."""
+    """The largest coalition for which the goal makes sense, if it needs honest victims. A double
+    spend, for example, needs two honest validators that disagree."""
 
     def at_most(self, members: int) -> Threshold:
         """The threshold, lowered because ``members`` validators can certainly reach the goal in
@@ -129,13 +132,14 @@ class Coalition(msgspec.Struct, frozen=True):
 
 
 class Share(msgspec.Struct, frozen=True):
-    """The validators of a role, or of each city or owner, in one epoch, and the number needed to
-    halt or fork the network."""
+    """How close one role, city or owner comes to halting or forking the network in one epoch."""
 
     epoch: int
     n: int
     counts: Counter[str]
+    """The role, or each city or owner -> its number of validators, out of all ``n``."""
     needed: int
+    """The number of validators that it takes to halt or fork the network."""
     of_leaders: bool = False
     """Whether only the validators that may lead are counted, all of which are needed."""
 
@@ -160,7 +164,7 @@ class Sitting(msgspec.Struct, frozen=True):
 
 
 def require_correct_quorum(scenario: Scenario, command: str) -> None:
-    """Raises ``Refused`` for ``consensus.quorum``, under which the thresholds are not analysed."""
+    """Raises ``Refused`` if the scenario overrides the quorum size, which the analysis ignores."""
     if scenario.consensus.quorum is not None:
         raise Refused(
             f"{command} assumes the protocol's own quorum: remove consensus.quorum, or try it "
@@ -169,8 +173,7 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
 
 
 def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
-    """The validators among ``ids`` that may lead on the scenario's chain, in their order of
-    turns."""
+    """The validators among ``ids`` that may lead, in the order in which they take turns."""
     return keyless_committee(scenario).keyless_successor(0, ids).leaders
 
 
@@ -183,27 +186,29 @@ def to_fork(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of Byzantine validators that can fork a network of ``n``."""
     bound = FaultBound.of(fault_model)
     shared = max(0, 2 * quorum_size(n, bound) - n)  # the fewest members that two quorums share
-    if bound == FaultBound(quorum=bound.quorum):
+    if bound == FaultBound(quorum=bound.quorum):  # the usual Byzantine bound, n >= 3f + 1
         return shared
-    return min(shared, max_byzantine(n, bound) + 1)  # the protocol promises no more
+    # Under any other bound, the protocol guarantees nothing against more than f Byzantine nodes.
+    return min(shared, max_byzantine(n, bound) + 1)
 
 
 def to_hold_lead(scenario: Scenario, n: int) -> int:
     """The fewest of ``n`` validators that may keep requests out for good. If they are too few to
     halt by silence, they must depose each honest leader before it commits a block: a race."""
     bound = configured_bound(scenario)
-    if conduct(scenario).joins_early:
+    if conduct(scenario).joins_early:  # honest validators join a view change of f + 1
         return max_byzantine(n, bound) + 1
     # Only a quorum ends a view early, so an honest leader fails only if it lacks votes.
     return to_halt(n, bound)
 
 
 def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
-    """The threshold of each goal among ``n`` validators with the scenario's settings, if all
-    may lead. That of a faked payment holds only for clients without entry nodes.
+    """Returns the threshold of each goal among ``n`` validators, assuming that all may lead. The
+    threshold for ``FAKE_PAYMENT`` assumes that clients talk to the validators directly.
 
-    With two of six, for example, the honest validators are still a quorum. To keep a request out,
-    the coalition must then depose each honest leader before that leader commits a block.
+    A goal is often possible with fewer members than make it certain. With two members of six, for
+    example, the honest validators are still a quorum. The coalition keeps a request out only if it
+    deposes each honest leader before that leader commits a block.
 
     Without QBFT's ``early_round_change``, a coalition can't force a view change: it needs n - Q + 1
     members to keep a request out, and can fork only when it is a member's turn to lead. With
@@ -218,8 +223,9 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     # Under every protocol, the ledger wants a Byzantine quorum to sign a change of membership.
     signatures = quorum_size(n)
     refusals = n - signatures + 1
-    # Members that can't take the lead must wait for their turn, which may come too late. And
-    # validators that relay may show one side the other's block before its own arrives.
+    # A fork is certain only on two conditions. The coalition must be able to force a view change,
+    # since a member's own turn to lead may come too late. And honest validators must not relay
+    # blocks, or one side of the fork may see the other side's block first.
     honest = conduct(scenario)
     certain_fork = fork if honest.joins_early and not honest.relays else None
     needed = {
@@ -228,7 +234,7 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
         Goal.VETO: Threshold(lead, silence),
         Goal.DELAY: Threshold(1, silence),  # one member suffices while it leads
         Goal.SPEND_TWICE: Threshold(fork, certain_fork, max_members=n - 2),
-        # A valid payment must also be kept out; one that the ledger refuses need not be.
+        # The coalition forges enough replies. If the payment is valid, it must also censor it.
         Goal.FAKE_PAYMENT: Threshold(replies, max(replies, silence)),
         Goal.SURVIVE_BY_NOT_SIGNING: Threshold(refusals, refusals),
         Goal.SURVIVE_VOTE: Threshold(min(refusals, lead), min(refusals, silence)),
@@ -258,7 +264,7 @@ def thresholds_for(
     if leaders.isdisjoint(members):
         # To delay a request, they must depose honest leaders or deny them a quorum, as for a veto.
         needed[Goal.DELAY] = needed[Goal.VETO]
-        # They may still hide a prepared block from the next leader, but can't propose its rival.
+        # They can hide a prepared block from the next leader, but can't propose a conflicting one.
         needed[Goal.SPEND_TWICE] = replace(needed[Goal.SPEND_TWICE], certain=None)
     elif leaders.issubset(members):
         for goal in KEEPING_OUT:
@@ -276,10 +282,11 @@ def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
 def smallest(
     groups: Iterable[str], needed: int, leading: Collection[str] = ()
 ) -> tuple[Coalition, ...]:
-    """The sets of groups (such as cities) that control ``needed`` validators with none to spare.
+    """Returns the minimal sets of groups (such as cities) that control ``needed`` validators.
+    Minimal means that no group can be left out. Sorted by number of groups, then of validators.
 
-    ``groups`` names each validator's group. Sorted by number of groups, then of validators.
-    ``leading`` has the groups of all leaders, if those suffice too.
+    ``groups`` has one entry for each validator: the name of its group. If controlling all leaders
+    also reaches the goal, ``leading`` has the leaders' groups, which then form one more such set.
     """
     counts = Counter(groups)
     coalitions: list[Coalition] = []

@@ -1,10 +1,10 @@
 """Describes a fork among honest validators as a ``Fork``, during a run or at its end.
 
-Results are measured on one branch, *the run's chain*. If another branch is longer at the end, or
-leads by a margin that doubles with each switch, the chain switches to it. ``Measurement`` then
-replaces everything that follows the chain: the checks' audit of the ledger, each ``ChainProperty``
-check and the log of settlements. So keep no reference to them. A ``BlockProperty`` check sees all
-branches, and is never replaced. A run is *sealed* once its measured part is over.
+After a fork, the results of a run are measured on a single branch, *the run's chain*. If another
+branch gets far enough ahead, or is longer at the end, the run's chain switches to that branch.
+
+A run has a second cause of branches: the fault ``diverge`` makes a validator miscalculate a block,
+so that its ledger differs although consensus agreed. ``Divergences`` collects such blocks.
 """
 
 from __future__ import annotations
@@ -40,22 +40,26 @@ class ForkFinder:
         divergences: Divergences,
         on_switch: Callable[[], None],
     ) -> None:
-        """``on_switch`` is called whenever the run's chain has become another branch."""
+        """``on_switch`` is called after the run's chain has switched branches. The caller then
+        replaces the ledger audit, each ``ChainProperty`` check and the log of settlements, which
+        all follow one chain. So this class must not keep references to them."""
         self.tree: Final = BlockTree(suite.cluster.context.honest)
         self.logs: Final = logs
         self._scenario: Final = scenario
         self._suite: Final = suite
         self._divergences: Final = divergences
         self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
-        self._nodes.extend(sorted(self.tree.honest.difference(self._nodes)))  # real newcomers
+        # In a network of OS processes, validators that the scenario doesn't list may have joined.
+        self._nodes.extend(sorted(self.tree.honest.difference(self._nodes)))
         suite.cluster.context.roster.on_join.append(self._nodes.append)
         self._on_switch: Final = on_switch
         self._tolerated_lead = 1
-        """The number of blocks by which a rival may be ahead of the chain during the run."""
+        """The number of blocks by which another branch may lead before the chain switches to it."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribes to the trace. A fork is described as it stood when the run was sealed, like
-        the other results. If there is none by then, one may still arise while the run settles."""
+        """Subscribes to the trace. The recorder is *sealed* once the measured part of the run is
+        over, though the nodes run on for a while. A fork that exists by then is not followed any
+        further. If there is none yet, the finder keeps watching for one."""
         self.tree.is_sealed = recorder.sealed
         if self.tree.split_height() is None:
             recorder.subscribe(Executed, self._on_executed)
@@ -67,8 +71,9 @@ class ForkFinder:
         tree.on_executed(record)
         is_rival = record.header_hash in tree.followed.rivals
         if is_rival and record.sequence > len(tree.chain) + self._tolerated_lead:
-            # Live views must not stay on a dead branch. But each switch audits the chain again
-            # from genesis, so branches that take turns in the lead must cause only a few.
+            # The dashboard must not keep showing an abandoned branch. But a switch is costly, as
+            # it audits the chain again from genesis. Doubling the margin keeps switches rare if
+            # two branches keep overtaking each other.
             self._tolerated_lead *= 2
             self.follow_longest()
 
@@ -79,7 +84,7 @@ class ForkFinder:
 
     def fork(self) -> Fork | None:
         """The fork so far, or None. Calling it doesn't change the run."""
-        tree, split = self.tree, self.tree.split_height()
+        tree, split = self.tree, self.tree.split_height()  # the first height with two blocks
         if split is not None:
             unsafe = unsafe_quorum([self.logs.epochs.at(split)])
             return replace(self._fork_in(tree, split), unsafe_quorum=unsafe)
@@ -95,7 +100,7 @@ class ForkFinder:
         ]
         if len(live_branches) < 2:
             return None
-        # The run's chain has the correct blocks, which some branches may share for a while.
+        # The results hold for every branch without a diverged validator, so all those are named.
         fork = self._fork_in(tree, split)
         correct = (
             branch
@@ -103,11 +108,14 @@ class ForkFinder:
             if self._divergences.tips.keys().isdisjoint(branch.validators)
         )
         measured = tuple(branch.name for branch in correct)
-        return replace(fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few())
+        return replace(
+            fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few_signers()
+        )
 
-    def _too_few(self) -> Signers | UnsetType:
-        """Counts the signers of a correct checkpoint, if they are no quorum. No two diverged
-        validators sign the same checkpoint, and one that has noticed its error signs none."""
+    def _too_few_signers(self) -> Signers | UnsetType:
+        """Returns the number of validators that can still sign a correct checkpoint, and the quorum
+        that they fall short of; UNSET if they suffice. Diverged validators can't help: no two of
+        them sign the same checkpoint, and one that has noticed its error signs none."""
         cluster, divergences = self._suite.cluster, self._divergences
         if cluster.context.protocol.opaque:  # Raft's validators don't compare their states
             return UNSET
@@ -120,6 +128,7 @@ class ForkFinder:
         return Signers(len(signers), committee.quorum)
 
     def _fork_in(self, tree: BlockTree, split: int) -> Fork:
+        """Builds the ``Fork`` for a tree whose branches first differ at height ``split``."""
         from chainsim.results.history.fork.differences import differences_of
 
         chains = tree.branches(split)
@@ -127,23 +136,20 @@ class ForkFinder:
         placed = {node for branch in branches for node in branch.validators}
         rivals = {chain[split] for chain in chains if split in chain}
         named = dict(zip(branches, chains, strict=True))
-        self._suite.catch_up()  # so that the books know all accounts and series
+        self._suite.catch_up()  # so that the audit's books have all accounts and series
         assert self._suite.audit is not None
         proofs = self.logs.investigate().findings.proofs if self.logs.are_kept else ()
         has_forensics = self._suite.cluster.context.protocol.forensics is not None
+        no_inquiry: Final = "no-logs" if has_forensics else "no-forensics"
         return Fork(
             height=split,
             at_us=sorted(tree.first_seen_us[hash_] for hash_ in rivals)[1],
             branches=branches,
             on_no_branch=tuple(node for node in self._nodes if node in tree.honest - placed),
             not_compared=tuple(node for node in self._nodes if node not in tree.honest | placed),
-            measured=_measured(tree, named),
+            measured=_measured_branch(tree, named),
             differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
-            inquiry="done"
-            if self.logs.are_kept
-            else "no-logs"
-            if has_forensics
-            else "no-forensics",
+            inquiry="done" if self.logs.are_kept else no_inquiry,
             culprits=tuple(dict.fromkeys(proof.culprit for proof in proofs)),
             proofs=tuple(
                 MisbehaviourLine(node=proof.culprit, kind=proof.kind, evidence="")
@@ -152,6 +158,10 @@ class ForkFinder:
         )
 
     def _branches(self, tree: BlockTree, split: int, chains: list[Hashes]) -> Iterator[Branch]:
+        """Yields a ``Branch`` for each of ``chains``, with the validators that are or were on
+        it."""
+        # ``fitting`` gives the indexes of the chains that don't conflict with a node's own blocks.
+        # A node is on a branch only if no other branch fits it.
         now = {id_: fitting(tree.chain_to(tip, split), chains) for id_, tip in tree.tips.items()}
         before = [
             (id_, fitting(tree.chain_to(tip, split), chains)) for id_, tip in tree.former_tips
@@ -171,7 +181,7 @@ class ForkFinder:
             )
 
 
-def _measured(tree: BlockTree, chains: dict[Branch, Hashes]) -> tuple[str, ...]:
+def _measured_branch(tree: BlockTree, chains: dict[Branch, Hashes]) -> tuple[str, ...]:
     """The name of the branch on which the run's chain ends; none if it ends before the split."""
     if tree.chain:
         last = tree.chain[-1]

@@ -17,12 +17,14 @@ from scenarios.faults.clock import ClockFault
 
 
 def is_planned(cluster: ClusterState, history: History, waits_since_us: int | None) -> bool:
-    """Whether the latest change of leader was a planned handover. It was if the new leader has the
-    very next term, and got it too early for a time-out to have expired.
+    """Whether the latest change of leader was a planned handover rather than a forced election.
 
-    A time-out would count from that node's last decision or the start of the previous term. A
-    Byzantine protocol may rest between requests, so there it starts no sooner than the current wait
-    for results, which began at ``waits_since_us``.
+    A forced election follows a time-out. So the change was planned if the new leader has the very
+    next term, and took over before its own time-out could have expired.
+
+    That time-out starts at the node's last decision, or at the start of the previous term if that
+    is later. A Byzantine protocol may run no timer while it is idle, so its time-out also starts no
+    sooner than ``waits_since_us``, when clients began their current wait for results.
     """
     before, lead = history.leads[-2:]
     if lead.view != before.view + 1:
@@ -49,6 +51,7 @@ def explained(
     writes_us = [
         cluster.bounds.queue_us(node, "disk", since_us, until_us) for node in committee.ids
     ]
+    # An election needs a quorum's disk writes, so the quorum's slowest disk is what counts.
     is_outlasted = timeout.outlasted_by(0, sorted(writes_us)[committee.quorum - 1])
     failed = history.failed_elections(since_us, until_us)
     return replace(reason, elections=failed, outlasted_us=timeout.length_us if is_outlasted else 0)

@@ -1,8 +1,7 @@
 """Converts amounts to the chain's main (*home*) currency, at the rates that a scenario states.
 
-Totals such as the value that failed need this to add up several currencies. A trade of two
-converted currencies counts once. Assets without a rate get totals of their own, so an expectation
-on ``mean_delay`` covers only what can be converted.
+A run's totals, such as the value that failed, need this to add up several currencies. An asset
+without a stated rate is not converted, and gets a total of its own.
 """
 
 from __future__ import annotations

@@ -1,9 +1,12 @@
-"""Chooses the outages of ``chainsim stress``: every target at every start, under each setting.
+"""Plans the *grid* of outages that ``chainsim stress`` runs: every target at every start time.
 
-A *target* is what goes down, such as a city or a bank. The settings of ``--vary`` either choose the
-*day* whose business is tested, or are *remedies*, which the test compares. A *case* is one remedy
-on one day, and its *market* is its scenario without faults. A ``Point`` is a tuple of
-``PATH=VALUE`` overrides. A later search adds further starts through ``OutageGrid.moved``.
+A *target* is what goes down, such as a city or a bank. The user's ``--vary`` settings repeat the
+grid. Some of them choose the *day* whose business is tested. The others are *remedies*, such as a
+later close of business, which the test compares.
+
+A *case* is one remedy on one day, and its *market* is its scenario without faults. A ``Point`` is a
+tuple of ``PATH=VALUE`` overrides. After the grid, a search for the worst outage tries further
+starts, through ``OutageGrid.moved``.
 """
 
 from __future__ import annotations
@@ -101,7 +104,8 @@ class OutageGrid:
         }
         last_of_grid_us = max(map(max, starts.values()))
         last_us = {case: self._last_business_us(market) for case, market in markets.items()}
-        # Lengthen the runs to fit every start that the search may need, or else the grid's.
+        # Lengthen the runs so that every start of the later search fits. If that would change the
+        # business in them, fit only the grid's starts, or else leave the runs as they are.
         self._markets: Final = (
             self._lengthened(load, markets, max(last_of_grid_us, *last_us.values()))
             or self._lengthened(load, markets, last_of_grid_us)
@@ -119,10 +123,11 @@ class OutageGrid:
                 self.outages.append(replace(case, target=(selector,), starts=(moment,)))
 
     def moved(self, outage: PlannedOutage, start_us: int) -> PlannedOutage | None:
-        """An outage from another start; None if that is too late under the outage's settings."""
-        # Remedies must share their starts, so each start avoids the closes of them all.
-        rivals = [market for case, market in self._markets.items() if case.day == outage.day]
-        for market in rivals if rivals[1:] else ():
+        """The same outage with another start; None if that is too late for its case's run."""
+        # An outage must not end exactly at the close of business. Remedies are compared over the
+        # same starts, so the start must avoid the close of every remedy.
+        same_day = [market for case, market in self._markets.items() if case.day == outage.day]
+        for market in same_day if len(same_day) > 1 else ():
             start_us = clear_of_close(market, start_us, self.length_us)
         market = self._markets[PlannedOutage(day=outage.day, remedy=outage.remedy)]
         moment = clock_of(market).moment(start_us)
@@ -131,12 +136,13 @@ class OutageGrid:
         return replace(outage, starts=(moment,))
 
     def pairs(self, institutions: Sequence[Target]) -> list[PlannedOutage]:
-        """The grid of all pairs among the first few ``institutions``, the most critical first."""
+        """Outages of two institutions at once, for each pair among the first ``PAIRED`` of
+        ``institutions``, which are sorted with the most critical first."""
         known = set(self.outages)
         outages = []
         for one, other in combinations(institutions[:PAIRED], 2):
             for outage in self.outages:
-                # A setting may lack one of the two.
+                # Under some settings, one of the two doesn't exist.
                 if outage.target == one and replace(outage, target=other) in known:
                     outages.append(replace(outage, target=one + other))
         return outages
@@ -156,7 +162,8 @@ class OutageGrid:
         """The starts of one day. Remedies share them, to be compared over the same outages."""
         length_us = self.length_us
         starts_us = [at_us for market in markets for at_us in self._starts_us(market, step_us)]
-        # No outage may end exactly at a remedy's close, and some must end between two closes.
+        # Remedies may close at different times. No outage may end exactly at a close, and some must
+        # end between two remedies' closes, where the later close makes a difference.
         if len(markets) > 1:
             for market in markets:
                 starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
@@ -167,7 +174,8 @@ class OutageGrid:
         return sorted(set(starts_us))
 
     def _last_business_us(self, market: Scenario) -> int:
-        """The last start that the search may need; 0 if the run is long enough for any start."""
+        """The time of the last business, which is the latest start that the search may try. It is
+        0 if the run is long enough for any start in opening hours."""
         *_, (_, open_until_us) = open_periods(market, 0, market.duration)
         if open_until_us <= latest_start_us(market.duration, self.length_us):
             return 0
@@ -176,7 +184,8 @@ class OutageGrid:
     def _lengthened(
         self, load: Load, markets: Mapping[PlannedOutage, Scenario], last_start_us: int
     ) -> Mapping[PlannedOutage, Scenario] | None:
-        """The markets with runs that outlast the last outage; None if that would add business."""
+        """The markets, lengthened if needed so that an outage from ``last_start_us`` can end. None
+        if a longer run would contain more transactions, which would change the test."""
         needed_us = last_start_us + self.length_us + RECOVERY_US
         durations_us = {market.duration for market in markets.values()}
         if len(durations_us) > 1 or min(durations_us) >= needed_us:
@@ -213,8 +222,8 @@ class OutageGrid:
         return fitting
 
     def _selectors(self, market: Scenario, words: Sequence[str]) -> list[str]:
-        """The targets that the user's ``words`` name; by default, each city and each party, with
-        the entry nodes and any sole leaders."""
+        """The targets that the user's ``words`` name. The default is each city, each party, the
+        nodes that relay parties' requests, and any validator that is the only allowed leader."""
         if not words:
             kinds = ["city", "party"]
             if not stated_cities(market):
@@ -226,8 +235,8 @@ class OutageGrid:
         selectors = selectors_of(market, words)
         if any(is_pairs(market, word) for word in words):
             self.has_pairs = True
-            # Only their own outages show which institutions are the most critical. They are chosen
-            # among the parties, unless the user lists other targets too.
+            # Pairs are formed from the institutions whose single outages do the most harm. So if
+            # the user lists fewer than two institutions, test every party singly too.
             if sum(PlannedOutage(target=(selector,)).is_institution for selector in selectors) < 2:
                 selectors = selectors_of(market, [*words, "party"])
         self.gaps.extend(untested_halves(market, words, selectors))
@@ -235,8 +244,8 @@ class OutageGrid:
 
 
 def _combinations(varied: Varied) -> Iterator[PlannedOutage]:
-    """Yield every remedy on every day, without target and start. A day may need several settings,
-    such as its date and its log, so these change together."""
+    """Yield each case, as an outage without target and start. Remedies are combined in all ways.
+    The settings of the day, such as its date and its log, advance together instead."""
     days = [(path, values) for path, values in varied if DAY_PATH.fullmatch(path)]
     remedies = [setting for setting in varied if setting not in days]
     if len({len(values) for _, values in days}) > 1:

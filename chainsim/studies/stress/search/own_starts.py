@@ -1,9 +1,13 @@
-"""Lists the starts at which a target's outage may be at its worst, and chooses among too many.
+"""Chooses the start times that a stress test tries, in its search for the worst outage.
 
-A *target* is what a stress test takes down, such as a bank. Its *own starts* lie just before its
-own *instructions* (planned transactions), since an earlier start misses the same first instruction
-but ends sooner. Further starts let the outage end just before a deadline. ``worst`` tries the
-starts that this module chooses. A *close* is the end of a business day.
+A *target* is what the test takes down, such as a bank. Only a few start times are worth a run:
+
+- The *own starts* lie just before each of the target's *instructions* (planned transactions). An
+  earlier start would miss the same first instruction, but end sooner, and so do less harm.
+- The *deadline starts* let the outage end just before a payment's deadline.
+
+If there are too many, ``first_choice`` samples them by value, and ``beside_worst`` then refines the
+search around the worst one. The module ``worst`` runs them. A *close* is the end of a business day.
 """
 
 from __future__ import annotations
@@ -25,12 +29,12 @@ from scenarios.schema import Scenario
 from scenarios.workload.base import Submission
 
 NEIGHBOURS: Final = 4
-"""The number of untried starts next to the worst one that each round of refinement tries. A
-knock-on effect often needs one payment that ``spread`` skipped as too small."""
+"""The number of untried starts next to the worst one that each round of refinement tries. The
+worst outage may hinge on a payment that ``spread`` skipped because it is small."""
 REFINING_ROUNDS: Final = 3
 KEY_SHARE: Final = 10
-"""For every this many starts that are chosen by value, one more is chosen among those that miss a
-deadline, and one more among those that cover each close."""
+"""``first_choice`` adds one extra start for every this many that it samples. It does so for the
+outages that miss a deadline, and again for those that last over each close."""
 BEFORE_DEADLINE_US: Final = 10_000_000
 """The time by which an outage ends before a deadline, so that its backlog still meets it."""
 
@@ -47,8 +51,7 @@ class Instruction(NamedTuple):
 
 
 class Start(NamedTuple):
-    """A start of an outage, with a summary of the target's first instructions that it would
-    miss."""
+    """A start time of an outage, with a summary of the instructions that follow right after it."""
 
     at_us: int
     weight: float
@@ -103,8 +106,8 @@ class Timing:
         if not begun:
             return None
         opening_us, until_us = self._periods[begun - 1]
-        # An outage that starts at the very moment catches the step too, but is harder to explain.
-        # It is taken only if a second earlier it would no longer last until the close.
+        # Prefer to start strictly before ``at_us``, which is easier to understand in a report. But
+        # start exactly then if the outage only just reaches the close from there.
         last_us = at_us if at_us + length_us in self.closes_us else at_us - 1
         last_us = min(last_us, until_us - 1)
         start_us = max(opening_us, self._whole_second(last_us))
@@ -161,8 +164,9 @@ def deadline_starts(
 ) -> list[Start]:
     """The starts from which an outage ends just before a deadline, in order of time.
 
-    The payment with that deadline then still takes its cash, which a larger one may lack. It can be
-    any party's, since it may wait for the target's money. Each start has that payment's weight.
+    Such an outage does harm because the payment with that deadline doesn't expire. It settles, and
+    takes cash that a larger payment may need. It can be any party's payment, since it may be
+    waiting for money from the target. Each start is weighted by that payment's value.
     """
     own_us = [start.at_us for start in own]
     totals = Counter[str]()
@@ -173,7 +177,7 @@ def deadline_starts(
         start_us = timing.ending_before(instruction.deadline_us, length_us)
         if start_us is None:
             continue
-        # The outage must withhold something of the target's before the deadline.
+        # Keep the start only if the outage delays one of the target's own instructions.
         first = bisect_left(own_us, start_us)
         if first < len(own_us) and own_us[first] < start_us + length_us:
             by_start[start_us].append(instruction)
@@ -220,8 +224,8 @@ def first_choice(
 
 
 def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]:
-    """Refine a search: the untried starts of most weight between the two tried starts that enclose
-    the worst one. ``harms`` has the harm from each tried start."""
+    """Return the next starts to try: the heaviest untried ones between the worst start so far and
+    its tried neighbours. ``harms`` maps each tried start time to the harm that it caused."""
     tried_us = sorted(harms)
     worst_us = max(tried_us, key=harms.__getitem__)
     place = tried_us.index(worst_us)
