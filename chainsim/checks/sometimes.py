@@ -1,8 +1,7 @@
 """Checks that every event listed in a scenario's ``expect.sometimes`` happened at least once.
 
-This is a coverage check: a scenario about view changes proves nothing if none occurs. An event is
-one of the general names in ``COVERAGE``, a *milestone* that the protocol reports (such as
-"prepared"), or a kind of fault, which counts only if it had an effect.
+A scenario about view changes proves nothing if none occurs. An event is a general one, a step that
+the protocol reports (such as "prepared"), or a kind of fault that had an effect.
 """
 
 from __future__ import annotations

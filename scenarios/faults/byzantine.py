@@ -1,10 +1,10 @@
-"""The scenario fault ``byzantine``, which makes validators deviate from the protocol.
+"""Validators deviate from the protocol.
 
-This module has its fields and their validation. The *behaviours*, such as ``censor``, are
-implemented in ``nodes.byzantine``. Their names appear in parentheses below, to say which behaviour
-reads a field. A *coalition* is a group of Byzantine validators that share their keys, and *twins*
-are two copies of one validator. ``scenarios.faults.base`` explains the class variables and the
-overridden methods.
+This module has the fields of the fault ``byzantine``, and their validation. The *behaviours*, such
+as ``censor``, are implemented in ``nodes.byzantine``. Their names appear in parentheses below, to
+say which behaviour reads a field. A *coalition* is a group of Byzantine validators that share their
+keys, and *twins* are two copies of one validator. ``scenarios.faults.base`` explains the class
+variables and the overridden methods.
 """
 
 from __future__ import annotations

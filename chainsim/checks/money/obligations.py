@@ -1,4 +1,4 @@
-"""The check that the cash which each transaction moves equals the obligations that it settles.
+"""The cash that each transaction moves equals the obligations that it settles.
 
 An *obligation* is an amount that one account owes another, such as a coupon or the price of a
 trade. Each receipt must move exactly the cash of the obligations that it settles, with any tax

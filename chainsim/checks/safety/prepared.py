@@ -1,6 +1,6 @@
-"""The safety check that honest validators prepare at most one digest per view and sequence number.
+"""Honest validators prepare at most one digest per view and sequence number.
 
-It reads the trace's records of prepared certificates, and so finds a flaw before it causes a fork.
+This check reads the prepared certificates, and so finds a flaw before it causes a fork.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A Byzantine behaviour that sends false ledger state to validators that are catching up.
+"""Sends false ledger state to validators that are catching up.
 
 A lagging validator fetches the state with FETCH-STATE requests, in *pieces* of its Merkle tree. A
 piece holds either (key, value) leaves or the hashes of child nodes.

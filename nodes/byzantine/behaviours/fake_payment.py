@@ -1,6 +1,7 @@
-"""A Byzantine behaviour: censor a payment, but tell the payer that it has succeeded.
+"""A coalition keeps a payment out of the ledger, and tells the payer that it has succeeded.
 
-It is run by a *coalition*: validators that share their keys and keep the leadership among them.
+A *coalition* is a group of Byzantine validators that share their keys and keep the leadership among
+them.
 """
 
 from __future__ import annotations

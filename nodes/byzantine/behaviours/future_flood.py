@@ -1,4 +1,4 @@
-"""A Byzantine behaviour that floods peers with votes for later views, sequences and epochs."""
+"""Floods its peers with votes for later views, sequences and epochs."""
 
 from __future__ import annotations
 

@@ -95,7 +95,7 @@ class Holder(Aimer):
         faults: list[Fault] = [replace(hold, to=(stream.pick(ids),), nth=1)]
         if now_us > self._until_us and self._chance(80):
             self._until_us = hold.until or 0
-            faults = [replace(hold, to=ids if is_typical else self._some(ids, len(ids)))]
+            faults = [replace(hold, to=ids if is_typical else self._subset(ids, len(ids)))]
             if self._periodic and (is_typical or self._chance(50)):
                 # Drop the periodic messages too, or they would deliver what is held.
                 lost = tuple(self._periodic)
