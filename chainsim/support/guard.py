@@ -2,8 +2,8 @@
 
 ``Guard.call`` wraps each call of a user's ``Node``, ``Check`` or ``Attack``, and the import of its
 module. It sends prints to standard error, ends endless loops, and turns ``sys.exit`` into an error.
-The functions below it make a user's exception fit to be pickled, so that a worker process can
-report it.
+``make_portable`` and ``outgoing`` make sure that a user's exception can be pickled, so that a
+worker process can report it.
 
 The guard catches mistakes, and is no sandbox. A call may use 10 CPU seconds, or as many as
 ``CHAINSIM_EXEC_TIMEOUT`` says. A bare ``except:`` in the user's code defeats that limit.
@@ -80,14 +80,15 @@ class Guard:
     def __init__(
         self, progress: Callable[[], int] = int, *, min_s: float = 0, is_timed: bool = True
     ) -> None:
-        """``progress`` returns a counter, by default a constant. If it has changed when the time is
-        up, the timer starts again. ``min_s`` is a lower bound on the time limit."""
+        """``progress`` returns a count of the work done, such as events; the default, ``int``,
+        always returns 0. If the count has changed when the time is up, the timer starts again.
+        ``min_s`` is a lower bound on the time limit."""
         self._progress: Final = progress
         self._last = progress()
         self._limit_s: Final = min(max(timeout_s(), min_s), 1e6)  # the timer refuses infinity
         self._is_timed: Final = is_timed
         self._is_timing = False
-        # A terminal shows both streams, and a debugger can edit lines only on the real one.
+        # Leave a terminal's stdout alone: it shows stderr anyway, and pdb needs it to edit lines.
         self._diverts: Final = sys.stdout is not None and not sys.stdout.isatty()
         self._stdout: TextIO | None = None
 
@@ -119,7 +120,7 @@ class Guard:
             self._last = now
             GUARD_TIMER.set(self._limit_s)
             return
-        self._stop_timer()  # the signal may have interrupted the call at the end of the block
+        self._stop_timer()  # in case this signal interrupted ``__exit__`` before it did so
         raise EndlessHandler(f"used {self._limit_s:g} s of CPU time ({TIMEOUT_VARIABLE})")
 
     def call(self, function: Callable[..., T], *arguments: object) -> T:
@@ -139,13 +140,13 @@ class Guard:
             stand_in = _stand_in(type(error).__name__, _text_of(error))
             raise stand_in.with_traceback(error.__traceback__) from error
         finally:
-            self.__exit__()  # a deadline's signal may have cut the entry or the exit short
+            self.__exit__()  # again, in case a signal interrupted ``__enter__`` or ``__exit__``
             stopping.raise_if_terminated()
 
 
 def raise_if_stop(error: BaseException) -> None:
-    """Raise ``error`` if the user's code that it ended is not to blame: it came from Ctrl-C, a
-    deadline, or a signal handler, such as that of a program that embeds chainsim."""
+    """Re-raise ``error`` if it is a request to stop rather than a bug in the user's code. Such
+    requests come from Ctrl-C, a deadline, or a signal handler of the host program."""
     stopping.raise_if_terminated()
     if isinstance(error, BdbQuit):  # the author has left the debugger
         raise KeyboardInterrupt from None

@@ -73,7 +73,9 @@ class Election:
             self._log.set_term_and_vote(self._log.term, request.sender)
             core.await_leader(Role.FOLLOWER)
             core.effects.extend(claims.voted(request.view, request.sender))
-        term = request.view if granted else self._log.term  # a candidate drops lower terms
+        # A refusal carries this node's term. A grant repeats the request's, since the candidate
+        # would drop a reply from a lower term.
+        term = request.view if granted else self._log.term
         core.send(
             request.sender, VoteReply, request.sequence, term, pre_vote=pre_vote, granted=granted
         )

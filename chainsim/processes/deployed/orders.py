@@ -74,7 +74,8 @@ class Order(NamedTuple):
     """The encoded transaction, without the reference."""
     reference: str = ""
     written: bytes = b""
-    """Digest of the fields as written, which stays the same when a relative time moves on."""
+    """Digest of the fields as they were typed. It identifies a repeated order even if its encoding
+    differs, because a time such as "+20s" has a new value at each call."""
     warnings: tuple[str, ...] = ()
     relative: tuple[str, ...] = ()
     """The fields that were written as times from now."""
@@ -90,7 +91,8 @@ class ChainNow(NamedTuple):
 
 
 class _NoKeys(Keys):
-    """Refuses to derive keys from a seed, as a simulation does for a body that omits a key."""
+    """A key source that always fails. If a body omits a public key, a simulation derives one from
+    its seed, but a real operator must supply it."""
 
     def _signer(self, use: str, id_: str) -> Signer:
         raise Unusable(f"--body: public_key is missing; give that of {id_} in hexadecimal")
@@ -151,18 +153,21 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
 
 
 def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Decimals) -> str:
-    """Rewrites an amount as the operator typed it in plain notation: a number and an asset.
+    """Rewrites an amount that the operator typed in any notation as "NUMBER ASSET".
 
-    A series is rewritten in minor units. Only the series of the genesis are known here, so the face
-    value of a later one must name its currency. ``tokens`` has the decimal places of the currencies
-    that the genesis defines itself. Doubts are appended to ``warnings``."""
+    An amount of a series comes out in minor units: "100.00 USD BOND" becomes "10000 BOND". Only the
+    series of the genesis are known here, so an amount of a later series must name its currency, as
+    in that example. ``tokens`` has the decimal places of the currencies that the genesis defines
+    itself. If the amount is ambiguous, a warning is appended to ``warnings``."""
     from scenarios.files.quantities.money_words import is_unit
 
     series = genesis_units(genesis).series
     # The last word may name a series that was defined after the genesis.
-    last = typed.strip().rpartition(" ")[2]
-    is_unit_word = last in genesis.currencies or is_unit(last, frozenset(genesis.currencies))
-    later = {last: _UNKNOWN} if last[:1].isalpha() and not is_unit_word else {}
+    last_word = typed.strip().rpartition(" ")[2]
+    is_unit_word = last_word in genesis.currencies or is_unit(
+        last_word, frozenset(genesis.currencies)
+    )
+    later = {last_word: _UNKNOWN} if last_word[:1].isalpha() and not is_unit_word else {}
     is_plain = len(plain_words(typed)) == 2
     amounts = TypedAmounts(genesis.currencies, tokens, {**later, **series})
     text = typed if is_plain else amounts.plain(typed)
@@ -171,12 +176,14 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
     has_decimals = RuleSet(genesis.rules_version).currency_decimals
     if not is_plain and not has_decimals and LATER_CODES.intersection(text.split()):
         raise UnitError("expected whole minor units, because the chain began under rules version 1")
+    # ``face`` is set if the text is a face value with its currency, such as "100.00 USD BOND".
     face = parse_face(text, tokens)
-    if last in series and (face or not is_plain):  # such as "1.500 fine ounces of GOLD"
+    if last_word in series and (face or not is_plain):  # such as "1.500 fine ounces of GOLD"
         return show_amount(amounts.amount(text)) if face or asset_if_decimal(text) else text
     if face:
         amount, currency = face
         unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
+        # A wrong currency would change the amount only if the decimal places differ.
         if len({places_of(code, tokens) for code in (currency, *genesis.currencies)}) > 1:
             raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
         if {*genesis.currencies} != {currency}:
@@ -192,8 +199,8 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
 
 
 def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[Order]:
-    """Builds orders from pairs of a place for messages, such as "line 3", and a dict with ``type``,
-    ``body`` and ``reference``. Raises ``Unusable``."""
+    """Builds an order from each item. An item is a pair of its location for error messages, such as
+    "line 3", and a dict with ``type``, ``body`` and ``reference``. Raises ``Unusable``."""
     if len(items) > MAX_ORDERS:
         raise Unusable(
             f"{len(items):,} transactions exceed the limit of {MAX_ORDERS:,}: split them"
@@ -232,7 +239,7 @@ def read_orders(folder: Folder | ChainNow, path: Path) -> list[Order]:
 
 
 def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
-    """Yields (place for messages, decoded JSON value) for each transaction in a file's text."""
+    """Yields (location for error messages, decoded JSON) for each transaction in a file's text."""
     is_array = text.lstrip().startswith("[")
     for number, part in enumerate([text] if is_array else text.split("\n"), 1):
         if not part.strip():
@@ -270,7 +277,8 @@ def _encode(
     chain: ChainNow | None,
     warnings: list[str],
 ) -> bytes:
-    """Validates and encodes a transaction's fields. It also accepts the notation of exports."""
+    """Validates and encodes a transaction's fields. Values may also be written as ``chainsim
+    export`` prints them, for example bytes in base64."""
 
     def convert(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         if isinstance(type_, inspect.DateType) and isinstance(value, str):
@@ -296,6 +304,8 @@ def _encode(
             fields = convert_amounts(type_name, fields, as_loaded, decimals)
         except UnitError as error:
             raise Unusable(str(error)) from None
+    # Under rules version 1, most currencies are typed in minor units. ``from_minor`` rewrites those
+    # amounts in place, "150 EUR" as "1.50 EUR".
     if not RuleSet(rules_version).currency_decimals and (errors := from_minor(fields, LATER_CODES)):
         raise Unusable("; ".join(f"body.{error.path}: {error.message}" for error in errors))
     problems: list[str] = []

@@ -1,8 +1,9 @@
 """Detects a vote log that is older than what its key has signed, as after restoring a backup.
 
-A validator logs each vote before sending it. So if a vote with its signature is later than all that
-it has logged or sent, its log is outdated, or another process uses its key. Peers send such votes
-in their handshakes, and in the certificates with which they help it to catch up.
+A validator logs each vote before sending it. Suppose that a peer shows it a vote with its own
+signature, which is newer than anything that it has logged or sent. Then its log is outdated, or
+another process uses its key. Peers show such votes in their handshakes, and in the certificates
+that they send to help it catch up.
 
 Such a validator could contradict its own earlier votes, so ``chainsim node`` stops it.
 """
@@ -27,7 +28,7 @@ class OwnVotes:
     def __init__(self, role: Role, log: tuple[object, ...]) -> None:
         self._role: Final = role
         self._reached: Final = dict.fromkeys(("epoch", "view", "sequence"), 0)
-        """The highest value of each field in any logged record or sent vote."""
+        """The highest epoch, view and sequence number that this validator has logged or sent."""
         self._latest: Final[dict[NodeId, Signed]] = {}
         for logged in structs_in(log):
             self.on_signed(logged)
@@ -73,8 +74,8 @@ class OwnVotes:
 
     def _is_later_than_log(self, vote: Signed) -> bool:
         reached = self._reached
-        # Views are compared only if they never restart. A protocol with rounds, such as QBFT,
-        # restarts them at each height, and its log forgets those of decided heights.
+        # Compare views only if they never restart. QBFT restarts its rounds at each height, and
+        # drops the rounds of decided heights from its log. ``slot()[0]`` is the vote's view.
         is_later_view = (
             not self._role.spec.declared.rounds
             and vote.epoch == reached["epoch"]

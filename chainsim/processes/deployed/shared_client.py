@@ -3,9 +3,10 @@
 A *call* is one task's submission of transactions. Each transaction is recorded in the party's
 folder as an *intent*, under a *ticket* number, and may have a *reference* (an idempotency key).
 
-Calls take turns to record and queue their transactions, and then wait side by side. A cancelled
-call leaves each transaction in one of two states. If it was not queued, it is never sent, and a
-retry sends it. If it was queued, its reference is taken, and a retry waits for the same result.
+Calls record and queue their transactions one call at a time, and then wait for the results
+concurrently. A cancelled call is safe to retry with the same references. A transaction that was not
+yet queued is sent only by the retry. For one that was queued, the retry waits for the original
+result.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from nodes.client import Client
 from nodes.ledger.transactions import type_of
 
 WATCH_S: Final = 0.1
-"""Interval at which the calls' time limits are renewed, if any new result has arrived."""
+"""How often the calls' time limits are checked. Any new result restarts all of them."""
 ROTATION: Final = (
     "an AsyncParty can't change its key while it is connected: send KEY_ROTATE, and wait for its "
     "result, with chainsim.Party or chainsim submit"
@@ -55,13 +56,13 @@ async def connected(folder: Folder) -> AsyncIterator[SharedClient]:
 
 
 class SharedClient(OperatorClient):
-    """The client of ``AsyncParty``. Requests stay pending when their calls end."""
+    """The client of ``AsyncParty``. A request stays pending even if its call times out."""
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         super().__init__(folder, role, journal)
         self._queueing: Final = trio.StrictFIFOLock()
         self._asking: Final = trio.Lock()
-        """Held during a query, because the client follows only one at a time."""
+        """Held during a query to the validators; the client supports only one query at a time."""
         self._timeouts_s: Final[dict[trio.CancelScope, float]] = {}
         """The time-out of each running call."""
         self._finished: Final[dict[int, trio.Event]] = {}
@@ -155,7 +156,8 @@ class SharedClient(OperatorClient):
         return intent
 
     async def _run(self, work: Callable[[], Awaitable[None]], timeout_us: int) -> None:
-        """Runs a query over the open connections. Its time-out is never renewed."""
+        """Runs a query over the open connections. Unlike that of ``send``, its time limit is not
+        restarted by new results."""
         with trio.move_on_after(timeout_us / 1e6), self._time_limit(timeout_us):
             async with self._asking:
                 await work()
@@ -172,6 +174,8 @@ class SharedClient(OperatorClient):
                 del self._timeouts_s[scope]
 
     async def _watch_calls(self) -> None:
+        """Restarts the calls' time limits after any new result, since the network then makes
+        progress. Cancels all calls if the chain is retired."""
         while True:
             await trio.sleep(WATCH_S)
             is_retired = self.is_retired

@@ -37,8 +37,8 @@ from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 
 class StoredChain:
-    """A ``BlockSource`` with the blocks of a validator's archive and block store or, where those
-    have gaps, of its trace files. Raises ``Unusable`` and ``OSError``."""
+    """Implements ``BlockSource``, the verifier's view of a chain. Blocks come from the archive and
+    the block store; the trace files fill any gaps. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, folder: Folder) -> None:
         self.folder: Final = folder
@@ -79,7 +79,8 @@ class StoredChain:
         """Yields the block, checkpoint and snapshot stored for each height. Raises ``Damage``."""
         file = StoreFile(self.folder.id, Ledger(self.origin.genesis).trees, REWRITE_AFTER, None)
         start = file.read(self._records, self._log)
-        # A boot ignores the store's other blocks, which may be from before a repaired divergence.
+        # Only these blocks of the store are used at start-up. It may also have stale ones, from
+        # before the validator repaired a corrupt state, and those must not be compared.
         in_use = {block.header.height: block for block in (*start.kept, *start.blocks)}
         checkpoints = {state.sequence: state for state in self._checkpoints()}
         snapshots = {}

@@ -3,7 +3,9 @@
 A *call* is one submission of one or more transactions (*orders*). Before anything is sent, each is
 recorded in the party's folder as an *intent*, under a *ticket* number, so that a later call can
 resume after a crash. Once signed, it is a *request* with a request number. A transaction may have a
-*reference*: an idempotency key that makes it safe to repeat the call.
+*reference*: an idempotency key that makes it safe to repeat the call. From version 2 of the
+ledger's rules on, the reference is sent with the transaction (``Intent.on_ledger``), and the ledger
+itself refuses a second use of it.
 
 A chain is *retired* if it lost its quorum, and a recovery has replaced it with a successor.
 """
@@ -52,15 +54,16 @@ ABANDONED: Final = "abandoned"
 RETIRED: Final = "validators say that its chain was retired"
 UNEXPLAINED: Final = "an earlier call has used its reference"
 CONTACT_S: Final = 1.0
-"""Time to wait for validators before going on without their answer, as when a stored result is
-reported again. They might reveal that a recovery has lost that result."""
+"""How long to wait for validators whose answer is useful, but not required. For example, before a
+stored result is shown again, they might reveal that its chain was retired."""
 WARNING_S: Final = 5.0
 """The pause after a warning, in which the operator can interrupt before anything is sent."""
 
 Orders = bytes | Sequence[Order] | None
 """One encoded transaction, several orders, or None for those of the folder's last call."""
 CallChooser = Callable[[list[Intent], bool], list[Intent]]
-"""Picks the call to await, given the folder's last call and whether this client has made it."""
+"""Picks the intents to wait for. Its arguments are those of the folder's last call, and whether
+this client made that call."""
 
 
 def submit(
@@ -77,7 +80,10 @@ def submit(
 ) -> OperatorClient:
     """Sends ``operation``, or if it is None, waits for the previous submission. Returns once all
     results are final, on a time-out, a disk error or Ctrl-C. Raises ``Unusable`` or ``OSError`` if
-    nothing was sent. ``without`` names the nodes that an upgrade of the rules need not wait for."""
+    nothing was sent.
+
+    An upgrade of the ledger's rules is sent only if all nodes support it; ``without`` names the
+    nodes to leave out of that check."""
     names = tuple(dict.fromkeys(other.id for other in cosigners))
     for order in [Order(operation)] if isinstance(operation, bytes) else operation or ():
         check_new_validator(folder, order.operation, cosigners)
@@ -159,7 +165,7 @@ class OperatorClient(DeployedDriver):
         """Called before adding a validator whose node is not known to have caught up."""
         self._unreported: set[int] = set()  # the tickets for which ``on_result`` is still due
         self.without: Collection[NodeId] = ()
-        """The nodes that an upgrade of the rules need not wait for."""
+        """The nodes that need not support the new rules for an upgrade to be sent."""
         self.choose_call: CallChooser | None = None
         self.takes_signals = True
         self.interrupted = False
@@ -228,21 +234,23 @@ class OperatorClient(DeployedDriver):
             first = self.intents.holder(intent.reference)
             result = replace(result, first=first and replace(self.result_of(first), repeated=True))
         elif intent.relative and result.code and outcomes.needs_lookup(intent, result):
-            # Relative times differ in each call, so this conflict may be a mere repetition.
+            # A time such as "+20s" is encoded differently in each call. So the ledger may see a
+            # conflict with the reference's first use, although the operator only repeated the call.
             result = Result(number=result.number, detail=UNEXPLAINED)
         result = replace(result, reference=intent.reference)
         result.repeated |= intent.ticket in self._known
         return outcomes.named(result, decode(intent.operation))
 
     async def serve(self, operation: Orders, cosigners: tuple[str, ...], timeout_us: int) -> None:
-        """Submits transactions and waits for their results, at most ``timeout_us`` for each next
-        one. Signs nothing until a validator is reached. Raises ``Unusable`` instead of sending an
+        """Submits transactions and waits for their results; each result restarts the time-out.
+        Signs nothing until a validator is reached. Raises ``Unusable`` instead of sending an
         upgrade of the rules that could split the chain."""
         orders = [Order(operation)] if isinstance(operation, bytes) else operation
         refusals: list[Unusable] = []
 
         async def work() -> None:
-            fresh = self._plan(orders)  # synced before the first await, so before any connection
+            # This writes the intents to disk before anything can be sent.
+            fresh = self._plan(orders)
             try:
                 await self._queue(self.call, fresh, cosigners, timeout_us)
             except Unusable as refusal:  # raised once the client has stopped cleanly
@@ -281,8 +289,8 @@ class OperatorClient(DeployedDriver):
         await self._warn_of_seats(fresh, timeout_us)
         queue_limit = self.role.spec.parameters.limits.client_queue
         for intent in await self._under_current_rules(call, fresh):
-            # Only transfers overlap: anything else may depend on what comes before it. They may
-            # change order if a validator fails.
+            # Consecutive transfers are sent without waiting for results, so they may be reordered
+            # if a validator fails. Other transactions wait, as they may depend on earlier ones.
             is_transfer = type_of(intent.operation) in TRANSFERS
             if not (is_transfer and self._after_transfer):
                 await self._settle()
@@ -316,10 +324,12 @@ class OperatorClient(DeployedDriver):
                 await self._inquire("receipt", subject or str(result.number))
 
     async def _under_current_rules(self, call: list[Intent], fresh: list[Intent]) -> list[Intent]:
-        """Adds references to the transactions if the chain was upgraded from rules version 1.
+        """Returns ``fresh``, marked ``on_ledger`` if the chain has been upgraded from rules version
+        1 since its genesis. The references are then sent with the transactions.
 
-        A single validator's report of an upgrade may be false, but ignoring a true one could pay
-        twice. So after any such report, this waits until f+1 confirm it or a quorum denies it.
+        One validator's report of an upgrade may be false. But if a true report were ignored, the
+        ledger would not see the references, and a repeated call could pay twice. So after any such
+        report, this waits until f+1 validators confirm it or a quorum denies it.
         """
         if all(intent.on_ledger or not intent.reference for intent in fresh):
             return fresh
@@ -342,7 +352,8 @@ class OperatorClient(DeployedDriver):
         return list(changed.values())
 
     async def _look_up(self, intent: Intent) -> None:
-        """Looks up the intent's reference on the ledger, to complete the intent's result."""
+        """Asks the ledger which transaction first used the intent's reference, and updates the
+        intent's result accordingly."""
         answer = await self._inquire("receipt", intent.reference)
         if (first := answer.receipt) is not None:
             # The validators that answered first may no longer have the transaction's block.
@@ -450,8 +461,8 @@ class OperatorClient(DeployedDriver):
 
     def _next_intent(self) -> Intent:
         """Returns an empty intent with the next call's first ticket, as a template."""
-        # Adding 2 leaves a gap in the tickets, so the client takes the request number from its
-        # clock.
+        # A ticket that directly follows the previous one would get the next request number. Adding
+        # 2 leaves a gap, which makes the client take the number from its clock.
         ticket = max(wall_clock.calendar_us(), max(self.intents.by_ticket, default=0) + 2)
         on_ledger = self.folder.spec.genesis.rules.envelope_fields
         return Intent(ticket, self.chain, b"", on_ledger=on_ledger)
@@ -486,8 +497,8 @@ class OperatorClient(DeployedDriver):
         self.intents.sync()
 
     def _emit(self, item: Effect | TimerKey) -> None:
-        """Records the number of each newly signed request, and writes the trace record. There, its
-        ticket is 0, because a ticket in a trace refers to a scenario's planned transaction."""
+        """Records the number of each newly signed request before it is traced. The trace gets
+        ticket 0, because tickets in traces identify a simulation's planned transactions."""
         if isinstance(item, RequestSigned):
             request, intents = item.request, self.intents
             if request.number not in intents.tickets:
@@ -520,7 +531,8 @@ class OperatorClient(DeployedDriver):
         if result.ok and keys.rotates_to_next(
             self.folder, self.intents.by_ticket[ticket].operation
         ):
-            keys.adopt_next(self.folder)  # first, so that a crash leaves the request open
+            # Switch keys before recording the result, so that a crash in between repeats this step.
+            keys.adopt_next(self.folder)
         self.intents.update(ticket, result)
         self._report_result(self.intents.by_ticket[ticket])
         self._extend_time()

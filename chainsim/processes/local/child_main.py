@@ -1,8 +1,11 @@
-"""The main loop of a child process of ``run --real``, which runs nodes on the parent's commands.
+"""The main loop of a child process under ``run --real``, which runs nodes as real processes.
 
-Commands arrive on standard input. The child answers through its *journal*, a trace file that the
-parent reads. Each node has a *driver*, which connects it to sockets, files and timers, and all
-share the process's ``Conditions``, which apply the scenario's latencies and faults.
+The parent sends commands to standard input: ``Prepare`` (the scenario), ``Open`` (create the nodes
+and connect them), ``Start`` (boot them), and then transactions, faults and ``Read`` (report the
+nodes' state). The child answers through its *journal*, a trace file that the parent reads.
+
+Each node has a *driver*, which connects it to sockets, files and timers. All drivers share the
+process's ``Conditions``, which apply the scenario's latencies and faults.
 
 If the parent dies, standard input closes; the child then removes the network's files and exits.
 """
@@ -57,10 +60,11 @@ async def serve() -> None:
     is_orphan = False
     try:
         setup = Setup(prepare.scenario, Recorder(), Conditions)
-        gc.freeze()  # or the collector would stop the node to scan all modules
+        gc.freeze()  # otherwise garbage collection would pause the nodes to scan all loaded modules
         opening = await _next(pipe)
         if isinstance(opening, Open):
             await Member(prepare, setup, opening).run(pipe)
+        # Wait for the parent to kill this process. If the pipe closes first, the parent has died.
         while await _next(pipe) is not None:
             pass
         is_orphan = True
@@ -131,14 +135,14 @@ class Member:
                 await self._execute(command, nursery)
             nursery.cancel_scope.cancel()
         if command is not None:
-            self._conditions.follow(self._now_us(), ())
+            self._conditions.follow(self._now_us(), ())  # end all faults
             for driver in self._drivers.values():
                 driver.stop()
             self._write_snapshot()
 
     async def _execute(self, command: Command, nursery: trio.Nursery) -> None:
         match command:
-            case Start(origin_ns=origin_ns, again=again):  # ``again``: later than time 0
+            case Start(origin_ns=origin_ns, again=again):  # ``again``: the run has already begun
                 self._origin_ns = origin_ns
                 await trio.sleep(max(0, origin_ns - wall_clock.common_ns()) / 1e9)
                 for driver in self._drivers.values():
@@ -150,7 +154,8 @@ class Member:
             case Orders(orders=orders):
                 for order in orders:
                     unsigned = self._drivers[order.client].user.wanted
-                    unsigned[order.ticket] = order.operation, order.cosigners, ""  # no entry node
+                    # The empty string means that no particular node must receive it.
+                    unsigned[order.ticket] = order.operation, order.cosigners, ""
                 nursery.start_soon(self._submit_orders, orders)
             case Faults(active=active):
                 self._conditions.follow(self._now_us(), active)
@@ -186,7 +191,8 @@ class Member:
             while (wait_us := order.at_us - self._now_us()) > 0:
                 await trio.sleep(wait_us / 1e6)
             driver = self._drivers[order.client]
-            if order.ticket in driver.user.wanted:  # else the client found it on its disk
+            # After a restart, the client may already have recovered this request from its disk.
+            if order.ticket in driver.user.wanted:
                 await driver.submit(order.operation, order.cosigners, order.ticket)
 
     async def _delivery_loop(self) -> None:

@@ -1,8 +1,11 @@
-"""Applies a scenario's disk faults to a node's real files, from the parent of ``run --real``.
+"""Applies a scenario's disk faults to a node's real files.
 
-Killing a process loses no writes, so a power cut is imitated by cutting each file back to its last
-fsync. An *area* names one of the node's files, such as its vote log. A file's *generation* changes
-whenever the node rewrites it, which makes earlier lengths and corruptions irrelevant.
+Under ``run --real``, each node runs in a child process, and the parent uses this module. Killing a
+process loses no writes, so a power cut is imitated by cutting each file back to its last fsync.
+
+An *area* names one of the node's files, such as its vote log. A file's *generation* is a number
+that changes whenever the node rewrites the file. A length or a corruption that was noted for an
+earlier generation no longer applies.
 """
 
 from __future__ import annotations
@@ -33,7 +36,8 @@ class RealDisk(Disk):
         self.marks: dict[str, Mark] = {}
         """The durable length of each file, as reported by the node's process."""
         self._corrupted: Final[list[tuple[Area, int, Touched]]] = []
-        """(file, generation, fault counter) of each corrupted record that no boot has read yet."""
+        """(file, generation, the fault's counter of effects) for each record that was corrupted
+        since the node last started."""
         super().__init__(owner, formats)
 
     def format(self) -> None:
@@ -46,8 +50,9 @@ class RealDisk(Disk):
         self._corrupted.clear()
 
     def crash(self, survival: Survival) -> int:
-        """Discards what a crash loses. The ``synced`` data survives, or all ``written`` data, or
-        ``nothing``. With ``unnoticed``, all is lost, but the files look new instead of missing."""
+        """Discards the data that a crash loses. ``survival`` says what is left: the ``synced``
+        data, all ``written`` data, or ``nothing``. ``unnoticed`` also loses everything, but leaves
+        freshly formatted files, so that the node can't tell."""
         if survival == "synced":
             for area, mark in self.marks.items():
                 self._truncate(area, mark)
@@ -74,8 +79,9 @@ class RealDisk(Disk):
         return wal.generation((self._folder / area).read_bytes(), self._owner, area)
 
     def rot(self, area: Area, records: int, stream: Stream, because: Touched | None = None) -> None:
-        """Flips one random bit in each of ``records`` records. ``because`` is the fault's counter,
-        which counts a record once a boot reads it."""
+        """Flips one random bit in each of ``records`` random records. ``because`` counts the
+        fault's effects; a corrupted record is counted only when the node next starts and reads
+        it."""
         path = self._folder / area
         if not path.exists():
             return

@@ -124,17 +124,19 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
 def _peers(
     salvage: Salvage, folders: list[Folder], members: list[Member]
 ) -> tuple[dict[NodeId, Peer], list[NodeId]]:
-    """Returns the successor network's ledger nodes, and the ids of its validators."""
+    """Returns the successor's validators and observers by id, and the ids of the validators."""
     # Addresses by node. Later sources override earlier ones.
-    places = {folder.id: folder.settings.listen for folder in folders if folder.settings.listen}
+    addresses = {folder.id: folder.settings.listen for folder in folders if folder.settings.listen}
     for folder in folders:
-        places |= folder.members.addresses
-        places |= {id_: str(place) for id_, place in folder.addresses.items()}
-    places |= {member.id: member.address for member in members if member.address}
+        addresses |= folder.members.addresses
+        addresses |= {id_: str(place) for id_, place in folder.addresses.items()}
+    addresses |= {member.id: member.address for member in members if member.address}
     committee, surviving = salvage.members, {folder.id for folder in folders}
-    # The validators are the surviving members with their old keys, and those with new keys.
+    # Surviving validators keep their keys. A member with new keys is a validator if it was one
+    # before, or if it gives an address.
     keys = {id_: key for id_, key in committee.items() if id_ in surviving}
     keys |= {new.id: new.node_key for new in members if new.address or new.id in committee}
+    # List the former validators first, in their old order.
     seated = [id_ for id_ in {**committee, **keys} if id_ in keys]
     for folder in folders:  # observers stay observers
         if folder.id not in keys and folder.id in folder.peers:
@@ -148,11 +150,11 @@ def _peers(
         salvage.notes.append(f"No longer validators: {', '.join(absent)}.")
     taken: dict[str, NodeId] = {}
     for id_ in keys:
-        if id_ not in places:
+        if id_ not in addresses:
             raise Unusable(f"no survivor knows the address of {id_}: --replace it with --hosts")
-        if (other := taken.setdefault(str(address(places[id_], id_)), id_)) != id_:
-            raise Unusable(f"{id_} and {other} would both listen on {places[id_]}")
-    return {id_: Peer(key, places[id_]) for id_, key in keys.items()}, seated
+        if (other := taken.setdefault(str(address(addresses[id_], id_)), id_)) != id_:
+            raise Unusable(f"{id_} and {other} would both listen on {addresses[id_]}")
+    return {id_: Peer(key, addresses[id_]) for id_, key in keys.items()}, seated
 
 
 def define(
@@ -163,7 +165,8 @@ def define(
     seated: Sequence[NodeId],
     party_keys: Mapping[str, bytes],
 ) -> Definition:
-    """Defines a successor network whose validators are ``seated``. Raises ``Unusable``."""
+    """Defines a successor network. ``seated`` has the ids of its validators, and ``party_keys`` the
+    new keys of the parties that lost theirs. Raises ``Unusable``."""
     if len(seated) < FEWEST:
         raise Unusable(
             f"the successor would have {len(seated)} validators ({', '.join(seated)}), and needs "

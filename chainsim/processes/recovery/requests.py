@@ -26,22 +26,25 @@ from scenarios.values.client_ids import client_id
 
 def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:
     """Records the outcome of each request that had no result or whose block was lost, and returns a
-    sentence for each. The reference (idempotency key) of a request without effect is freed."""
+    sentence for each. If a request had no effect, its reference (idempotency key) can be used
+    again."""
     genesis, intents = definition.genesis, Intents(folder.path)
     assert genesis.predecessor
     chain = genesis.predecessor.chain.hex()
     _adopt_last_request(folder, intents, chain)
     table = ReplyTable(genesis.policies.request_window)
     table.install(replies)
-    # The reply table keeps the party's results under its id, unless the state names another key.
+    # The party's results are normally stored under its id, but the ledger may assign another key.
     table_key = first_state(genesis).values.get((NUMBERS, folder.id)) or folder.id
     answers = []
+    # First withdraw the results that came from blocks which the recovery has lost.
     intents.void_lost(genesis.predecessor)
     for ticket, before in list(intents.results.items()):
         intent, number = intents.by_ticket[ticket], before.number
         if intent.chain != chain or number is None or before.code:
             continue
-        # ``void_lost`` writes details like "...: it got OK in block 9, which is LOST".
+        # ``void_lost`` leaves a detail like "...: it got OK in block 9, which is LOST". Reuse its
+        # ending.
         if before.is_left_out and (lost := before.detail.partition(": it ")[2]):
             result, fate = before, f"{lost}. Submit it again"
         elif outcome := outcome_of(table.cached(table_key, number) or b""):
@@ -61,7 +64,8 @@ def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[s
 
 
 def _adopt_last_request(folder: Folder, intents: Intents, chain: str) -> None:
-    """Takes the party's last request from its trace, if an older release kept no intents file."""
+    """Older releases kept no record of ``Intents``. For such a folder, this creates one entry, from
+    the last request in the party's trace file."""
     if intents.by_ticket:
         return
     last = History(folder, client_id(folder.id, folder.spec.directory)).last_request()

@@ -1,8 +1,8 @@
 """Recovers the ledger from the surviving validators' disks, after a network has lost its quorum.
 
 The result is the latest state that the disks prove: the highest stable checkpoint, plus every later
-block with a commit certificate. Signatures are verified from the genesis committee on. A
-*successor* network then starts from this state, and the old chain is its *predecessor*.
+block with a commit certificate. Signatures are verified starting with the validator set of the
+genesis. A new network, the *successor*, then starts from this state; see ``definition.py``.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Salvage:
         self.notes: Final[list[str]] = []
         """Warnings about evidence that couldn't be used."""
         self.hashes: Final[dict[int, tuple[Digest, NodeId]]] = {}
-        """By height: a proven block hash, and the survivor that has it."""
+        """Height -> (hash of the block, id of a survivor whose disk proves that hash)."""
         self._committees: Final = Configurations(
             spec.genesis.committee, spec.genesis.hash, spec.verifier
         )
@@ -99,8 +99,9 @@ class Salvage:
         )
 
     def _read(self, id_: NodeId, image: Mapping[str, bytes]) -> durable.Found:
-        # ``binds`` would reject a damaged vote log as a whole. Here its intact part is safe to use,
-        # because no validator will vote from it again.
+        # A starting validator rejects a damaged vote log as a whole (the format's ``binds``), since
+        # it might vote twice. Nobody will vote from this log again, so its intact part is safe to
+        # use.
         formats = durable.formats(self._spec.declared)
         disk = durable.find(image, id_, {a: replace(f, binds=False) for a, f in formats.items()})
         if disk.forgotten:
@@ -109,8 +110,8 @@ class Salvage:
             self.notes.append(f"The data of {id_} is damaged; only the part before that is used.")
         return disk
 
-    def _prove(self, height: int, block_hash: Digest, id_: NodeId) -> None:
-        """Notes that the disk of ``id_`` proves a block. Raises ``Unusable`` on a conflict."""
+    def _record_hash(self, height: int, block_hash: Digest, id_: NodeId) -> None:
+        """Records that the disk of ``id_`` proves a block. Raises ``Unusable`` on a conflict."""
         known, other = self.hashes.setdefault(height, (block_hash, id_))
         if known != block_hash:
             raise Unusable(
@@ -124,7 +125,7 @@ class Salvage:
         # In order of height, because a checkpoint can introduce the committee that signs the next.
         for certified, id_ in sorted(states, key=lambda pair: pair[0].sequence):
             if self._committees.is_valid(certified):
-                self._prove(certified.sequence, certified.state.header_hash, id_)
+                self._record_hash(certified.sequence, certified.state.header_hash, id_)
                 self._committees.learn(certified)
 
     def _install_checkpoint(self) -> None:
@@ -158,7 +159,7 @@ class Salvage:
                 committee = committee.successor(current.epoch, current.members)
             proven = [(id_, block) for id_, block in copies if self._is_decided(block, committee)]
             for id_, block in proven:
-                self._prove(height, block.header.hash, id_)
+                self._record_hash(height, block.header.hash, id_)
             if is_next and proven:
                 self._execute(*proven[0])
             elif is_next:
@@ -193,12 +194,11 @@ class Salvage:
         self.chain.append(block)
 
     def in_doubt(self) -> tuple[Doubt, ...]:
-        """Lists the unrecovered later blocks that a survivor had prepared or
-        accepted."""
+        """Lists the blocks after the recovered chain that a survivor saw proposed or prepared."""
         batches: dict[tuple[int, Digest], Batch | None] = {}
         prepared: set[tuple[int, Digest]] = set()
         for record in (record for disk in self._disks.values() for record in disk.log):
-            # The field names of PBFT's and QBFT's records.
+            # PBFT's log records call the proposal ``pre_prepare``, and QBFT's call it ``proposal``.
             proposal: Any = getattr(record, "pre_prepare", getattr(record, "proposal", None))
             if proposal is not None:
                 place = (proposal.sequence, proposal.digest)

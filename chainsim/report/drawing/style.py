@@ -134,14 +134,14 @@ def plot(height: int, label: str, **options: Any) -> Any:
 
 
 def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
-    # ``runClock``, in the formatters of this module, is an object that page.js defines.
-    """An empty figure whose x axis is the run's virtual time in seconds. That time may skip closed
-    days, so it is no datetime axis; ``page.js`` adds the dates as labels."""
+    """Returns an empty figure whose x axis is the run's virtual time in seconds. That time may skip
+    weekends and holidays, so a datetime axis won't do; ``page.js`` adds the dates as labels."""
     if "x_range" not in options:
         span_s = max(seconds(summary.virtual_time_us), 0.001)
         bounds = (-0.01 * span_s, 1.01 * span_s)
         options["x_range"] = Range1d(*bounds, bounds=bounds, min_interval=1e-5)
     drawn = plot(height, label, **options)
+    # ``runClock`` is an object that page.js defines.
     drawn.xaxis.formatter = CustomJSTickFormatter(code="return runClock.tick(index, ticks)")
     if summary.clock.is_real:
         # The axis shows clock times, so put ticks at round seconds, minutes, hours and days.
@@ -197,7 +197,7 @@ def table(names: tuple[str, ...], rows: Sequence[tuple[Any, ...]]) -> ColumnData
 def text(drawn: Any, x: Any, y: Any, size: int, **options: Any) -> None:
     """Draws text labels to the right of points, ``size`` pixels high."""
     options = {"text_color": INK, "text_baseline": "middle", "x_offset": 4, **options}
-    # A plain text would be taken for the name of a column.
+    # Without ``value``, Bokeh would take the font's name for the name of a data column.
     drawn.text(x, y, text_font=value(FONT), text_font_size=f"{size}px", **options)
 
 

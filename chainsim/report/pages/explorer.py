@@ -42,16 +42,17 @@ SHARES: Final = {
     "blocks": 150_000,
     "transactions": 250_000,
 }
-"""Compressed bytes for each kind of screen. With a third more for base64, all stay below 1 MB."""
+"""The budget of compressed bytes for each kind of screen. Base64 adds a third, so the total stays
+below 1 MB."""
 MAX_ROWS: Final = 100
 """The number of rows to which a screen's tables are cut."""
 MAX_RANGE: Final = 1_000
-"""The row limit for a list of blocks. It exceeds the number of block screens that fit."""
+"""The row limit for a list of blocks; high enough to list every block that has a screen."""
 MAX_FEATURED: Final = 200
-"""The number of refused, of slowest and of unsettled transactions that are *featured*: embedded
-before all others."""
-MAX_LIVES: Final = 2_000
-"""The most transactions whose history is read from the database, which limits the time taken."""
+"""Refused, slow and unsettled transactions are *featured*: they are embedded before all others.
+This is the limit for each of the three kinds."""
+MAX_HISTORIES: Final = 2_000
+"""Limit on the transactions whose history is read from the database, which is slow."""
 LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets", "programme")
 HOME: Final = "block blocks"
 """The name of the first screen, chosen so that no party or asset can have the same name."""
@@ -64,7 +65,8 @@ class ExplorerPage(NamedTuple):
 
     names: tuple[str, ...]
     aliases: tuple[str, ...]
-    """Names for the search only. A sender's reference may equal the id of something else."""
+    """Further names that the search finds. Links don't use them, because they need not be
+    unique."""
     hash: str
     screen: Screen
 
@@ -90,7 +92,8 @@ class Explorer:
         lists += [cell for cell in outcomes if cell.target in suggested]
         self._add_named("lists", [*lists, link(0, "block"), *_ranges(home)])
 
-        # The blocks of the first screen must open, and so must those of the featured transactions.
+        # Embed first the blocks that the first screen links to, then those of featured
+        # transactions.
         featured = self._featured()
         blocks = [link(entry.height, "block") for entry in featured if entry.height]
         blocks += [link(block.height, "block") for block in self._chain.blocks]
@@ -113,12 +116,12 @@ class Explorer:
             "and the slowest transactions were chosen first."
         )
 
-    def _add(self, kind: str, names: list[Link], read: Iterable[S]) -> list[S]:
-        """Adds a page for each name and its value in ``read``, until the share of ``kind`` is used.
-        Returns the values that were added."""
+    def _add(self, kind: str, names: list[Link], contents: Iterable[S]) -> list[S]:
+        """Adds a page for each of ``names`` until the budget of ``kind`` is used up. ``contents``
+        has the value to show for each name. Returns the values that were added."""
         compressor, size = zlib.compressobj(), 0
         added = []
-        for name, value in zip(names, read, strict=True):
+        for name, value in zip(names, contents, strict=True):
             page = _page(name, value)
             size += len(compressor.compress(msgspec.json.encode(page)))
             pending = compressor.copy().flush()
@@ -142,7 +145,8 @@ class Explorer:
         return selected.transactions
 
     def _featured(self) -> list[values.ShownEntry]:
-        """Returns refused, slowest and unsettled transactions in turn, so that each gets room."""
+        """Returns refused, slowest and unsettled transactions interleaved, so that all three kinds
+        appear even if the budget runs out."""
         unsettled = [entry for entry in self._entries("unsettled") if entry.outcome != "refused"]
         turns = zip_longest(self._entries("refused"), self._entries("slowest"), unsettled)
         return [entry for turn in islice(turns, MAX_FEATURED) for entry in turn if entry]
@@ -157,7 +161,7 @@ class Explorer:
             entries += (*block.transactions[:MAX_ROWS], *block.actions[:MAX_ROWS])
         entries += all_entries
         wanted = list(dict.fromkeys(map(entry_link, entries)))
-        names = wanted[:MAX_LIVES]
+        names = wanted[:MAX_HISTORIES]
         histories = self._chain.transactions(name.target for name in names)
         added = self._add("transactions", names, histories)
         # An entry without sender and hash is an action of the ledger itself, not a transaction.
@@ -190,8 +194,8 @@ def links(screen: Screen) -> Iterator[Link]:
 
 
 def _ranges(home: Screen) -> list[Link]:
-    """Returns the links to the ranges of blocks that the first screen skips. Such a link is the
-    only cell of its row."""
+    """Returns the links to ranges of blocks. The first screen lists only some blocks, and shows
+    each gap as a row whose only cell is such a link."""
     rows = [row for section in home.sections for row in section.rows]
     return [row[0] for row in rows if len(row) == 1 and isinstance(row[0], Link)]
 

@@ -44,7 +44,7 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     receipts: tuple[tuple[str, str, int], ...]
     """(transaction type, code, how many), by type."""
     totals: tuple[tuple[str, str, int], ...]
-    """(asset, sum of all balances, number of holding accounts), for assets that are no series."""
+    """(asset, sum of all balances, number of accounts), for assets other than series, like cash."""
     balances: tuple[tuple[str, str, str, str], ...]
     """(account, asset, partition such as ``free``, amount), at most ``MAX_ROWS``."""
     holdings: int
@@ -52,11 +52,12 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     programme: Sequence[Section] = ()
     """The programme's tables; empty without any series, or if the ledger's state is unknown."""
     custody: Sequence[Section] = ()
-    """What custodians keep for investors; set only without series, as ``programme`` includes it."""
+    """The table of what custodians keep for investors. It is empty if the ledger has series,
+    because ``programme`` then includes that table."""
     limits: Sequence[Section] = ()
-    """The programme's limits on holders, if it has any."""
+    """The tables of holding limits, such as a cap per investor."""
     warnings: Sequence[Section] = ()
-    """The programme's shortfalls and halts, if it has any."""
+    """The tables of trading halts, and of shortfalls in the assets that back a series."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -66,7 +67,8 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
     try:
         with opened(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
-            # Leave out probes: empty transactions that only test the network, known by this expiry.
+            # Leave out probes, the empty transactions that test the network. Their expiry marks
+            # them.
             receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
@@ -79,15 +81,15 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
         return None
-    tokens = {token.id for token in programme.tokens} if programme else set()
+    series_ids = {token.id for token in programme.tokens} if programme else set()
     totals: dict[str, tuple[int, set[str]]] = {}
     for account, asset, _, minor in rows:
-        if minor and asset not in tokens:
+        if minor and asset not in series_ids:
             total, accounts = totals.get(asset, (0, set()))
             accounts.add(account)
             totals[asset] = total + minor, accounts
     custody = []
-    if programme and not tokens and any(firm.customers for firm in programme.custody):
+    if programme and not series_ids and any(firm.customers for firm in programme.custody):
         custody.append(custody_section(programme.custody, {}, None))
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
@@ -100,7 +102,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             for account, asset, partition, minor in rows[:MAX_ROWS]
         ),
         holdings=len(rows),
-        programme=programme_screen(programme, None).sections if programme and tokens else (),
+        programme=programme_screen(programme, None).sections if programme and series_ids else (),
         custody=custody,
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
         warnings=warning_sections(programme.tokens) if programme else (),
@@ -115,7 +117,7 @@ def _state(chain: Database) -> LedgerState | None:
 
 
 def _units(scenario: Scenario, chain: Database) -> Units:
-    """The units of the scenario's assets, and of the series that the chain has defined."""
+    """Returns the units for formatting amounts of the scenario's assets and the chain's series."""
     known = scenario_units(scenario)
     series = dict(known.series)
     for body in queries.defined_series(chain):

@@ -1,8 +1,9 @@
 """Builds the HTML report's table of settlements from ``summary.money``, which has all the sums.
 
-A row is an asset, a payer or a payee. The columns say what was due, and how much of that was on
-time, late, failed or still open. A cell may remark on the part that was delayed, or that is late or
-fails *anyway*, which means in the same run without faults.
+A row is an asset, a payer or a payee, and comes from one ``Line`` of sums. The columns say what was
+due, and how much of that was on time, late, failed or still open. A cell may add a remark, such as
+"of which 5.00 EUR (2) also without the faults". Fields that end in ``_anyway`` hold that part: the
+harm that also occurs in the same run without faults.
 """
 
 from __future__ import annotations
@@ -46,7 +47,8 @@ class MoneyTable(NamedTuple):
 
     headings: dict[Column, str]
     rounded: list[DueRow]
-    """The totals for the top of the page, rounded to a scale (such as millions) that each names."""
+    """The totals for the top of the page, rounded. Each row's name gives its scale, such as
+    millions."""
     totals: list[DueRow]
     payers: list[DueRow]
     payees: list[DueRow]
@@ -90,7 +92,8 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
 
 def _worst_first(money: Settlements, lines: Iterable[Line]) -> list[Line]:
     """Sorts the parties' lines: late or failed, then delayed, then the rest; cash before
-    securities. Values in different assets can't be compared, so the assets take turns."""
+    securities. Values in different assets can't be compared, so within each class the worst line of
+    every asset comes first, then the second worst of every asset, and so on."""
 
     def rank(line: Line) -> tuple[bool, bool, bool]:
         is_hit = bool(line.failed or line.late)
@@ -102,7 +105,7 @@ def _worst_first(money: Settlements, lines: Iterable[Line]) -> list[Line]:
 
 def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
     """Builds a cell, with a remark on its delayed part or on the part that faults didn't cause."""
-    whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
+    total, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
     if line.delayed_anyway == line.delayed:
         delay += f", {ANYWAY}"
@@ -113,11 +116,12 @@ def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum],
         "late": (line.late_anyway, ANYWAY),
         "failed": (line.failed_anyway, ANYWAY),
     }.get(column, (Sum(), ""))
+    # A net figure: what the faults harmed was made up for by other settlements.
     if column in ("late", "failed") and money.has_offsets(column):
         words = "no net loss from the faults"
-    if part != whole:
+    if part != total:
         words = f"of which {value(part)} ({part.count:,}) {words}"
-    return Cell(whole.count, value(whole), words if part else "")
+    return Cell(total.count, value(total), words if part else "")
 
 
 def _notes(summary: RunSummary) -> Iterator[str]:

@@ -8,7 +8,8 @@ The page makes no network requests: BokehJS is inlined, and a content security p
 rest.
 
 The sections under "For engineers" are folded away on screen, but appear in a printout. Colour is
-never the only cue, and text and tables outside the explorer work without JavaScript.
+never the only cue. Text and tables work without JavaScript, except in the *explorer*, the page's
+built-in browser for blocks and transactions.
 """
 
 from __future__ import annotations
@@ -90,7 +91,7 @@ MAX_ROWS: Final = 200
 """Limit on the rows of a list of settlements, parties or periods."""
 
 MAX_DAYS: Final = 5_000
-"""If a run has more *compressed* days (shorter than 24 hours) than this, charts give no dates."""
+"""Limit on the days that get dates on a chart's axis, if a simulated day is under 24 hours."""
 
 TONES: Final[dict[Tone, tuple[str, str]]] = {
     "good": ("✓", "holds"),
@@ -206,7 +207,7 @@ def _integrity(summary: RunSummary, story: Story, names: Names) -> Iterator[str]
 
 
 def _explorer(observed: Observed) -> dict[str, str]:
-    """The explorer's packed pages and its note; without pages, the note says why."""
+    """Returns the explorer's compressed pages, and a note to show with them or in their place."""
     try:
         explorer = explorer_of(observed.folder, observed.summary, observed.scenario)
     except Refused:
@@ -285,7 +286,7 @@ def embedded(value: Any) -> Markup:
 
 
 def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
-    """Serialises the figures for BokehJS; also returns each root's HTML element id."""
+    """Serialises the figures for BokehJS; also returns a map of figure id -> HTML element id."""
     document = Document()
     with document.models.freeze():  # otherwise each new root makes Bokeh search all earlier ones
         for figure in figures.values():
@@ -303,8 +304,9 @@ def _bokeh() -> list[str]:
 def _data(observed: Observed, places: dict[str, str], window: tuple[float, float]) -> Any:
     """Returns the data that ``page.js`` needs for filtering and inspecting messages.
 
-    Messages are grouped by the name of the Bokeh renderer that draws them, such as ``lost/commit``,
-    and identified by their position in that group.
+    A *flight* is one message on its way to one receiver. Flights are grouped by the name of the
+    Bokeh renderer that draws them, such as ``lost/commit``, and identified by their position in
+    that group.
     """
     nodes = {node: number for number, node in enumerate(observed.nodes)}
     flights: dict[str, list[Any]] = {}
@@ -347,7 +349,7 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
     count = len(contents)
     packed = _packed(contents)
     while len(packed) > CONTENTS_BYTES:
-        # Keep the fields of fewer messages: in proportion to the excess, and a tenth less.
+        # Drop the fields of the later messages. Aim 10 % below the limit, to need few attempts.
         count = count * CONTENTS_BYTES // len(packed) * 9 // 10
         bare = [{**content, "content": "left out"} for content in contents[count:]]
         packed = _packed([*contents[:count], *bare])

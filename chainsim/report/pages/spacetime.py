@@ -167,8 +167,9 @@ def _signed(
     lanes: dict[str, int],
     types: tuple[tuple[str, int, int], ...],
 ) -> tuple[tuple[str, int, int], ...]:
-    """Draws a dot per signed message on its author's lane, and a line where the replay departed
-    from the recording. Returns ``types`` with the numbers of dots in place of those of lines."""
+    """Draws a dot for each signed message on its author's lane. A dashed line marks the time at
+    which the replay stopped matching the recording. Returns the counts in ``types``, updated to
+    count the dots."""
     marks, strokes, say = recording.marks(), Strokes(protocol), protocol.say
     for kind in strokes.ordered(marks):
         records = [record for record in marks[kind] if record.node in lanes]

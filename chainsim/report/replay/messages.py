@@ -1,14 +1,15 @@
 """Selects the messages that the report draws: all of a small run, and a sample of a large one.
 
-Messages are sampled in groups (``Kind``). Whenever the budget is exceeded, one group is halved:
-first the periodic STATUS messages, which matter least, and then the largest group. The groups are:
+Messages are sampled in groups (``SampleGroup``). Whenever too many are kept, one group loses half
+of its messages: first the periodic STATUS messages, which matter least, and then the largest group.
 
-- all messages that are the first of their type on their link for a *slot* (a view and sequence
-  number). They are sampled by whole slots, so that votes appear with their answers;
-- for each type, the messages without a slot, and repeats such as heartbeats.
+- One group has the ordinary consensus traffic: each message that is the first of its type on its
+  link for a *slot* (a view and sequence number). It keeps or drops whole slots, so that a proposal
+  is drawn with its votes.
+- All other messages, such as heartbeats and retransmissions, have one group for each type.
 
-Each group exists twice, because messages near a notable event (a view change, or a fault that
-begins or ends) are sampled apart from the others.
+Messages near a notable event (a view change, or a fault that begins or ends) form a second set of
+such groups, so that routine traffic doesn't crowd them out.
 
 A validator's *twin* is a second process with its key. The twin of v1 is drawn as the node v1'.
 """
@@ -34,7 +35,8 @@ BUDGET: Final = 36_000
 
 NEAR_US: Final = 400_000
 BEFORE_US: Final = 20_000
-"""Messages are near an event from ``BEFORE_US`` before it, if it is known, to ``NEAR_US`` after."""
+"""A message is near an event if it is sent up to ``NEAR_US`` after it, or up to ``BEFORE_US``
+before an event whose time is known in advance."""
 
 DIGITS: Final = 16
 """Hexadecimal digits shown of a digest, key or signature."""
@@ -69,7 +71,7 @@ class Flight(msgspec.Struct):
     """Arrival times of duplicates."""
 
 
-class Kind(msgspec.Struct):
+class SampleGroup(msgspec.Struct):
     """A group of messages that is sampled together, by keeping every ``every``-th one."""
 
     every: int = 1
@@ -83,7 +85,7 @@ class Kind(msgspec.Struct):
         if any(self.kept.values()):
             self.every *= 2
             dropped = {flight for flight, number in self.kept.items() if number % self.every}
-        else:  # a single slot exceeds the budget
+        else:  # all have index 0, so a lower rate would drop none
             dropped = set(list(self.kept)[len(self.kept) // 2 :])
         self.kept = {flight: n for flight, n in self.kept.items() if flight not in dropped}
         return dropped
@@ -101,7 +103,7 @@ class MessageLog:
         self.sent: Final[Counter[str]] = Counter()
         self._budget = budget
         self._has_skipped = False
-        self._kinds: dict[tuple[str, bool], Kind] = defaultdict(Kind)
+        self._groups: dict[tuple[str, bool], SampleGroup] = defaultdict(SampleGroup)
         """The groups by (type, whether near an event). The type is "" for those sampled by slot."""
         self._slots: dict[tuple[str, str, str], tuple[int, int]] = {}
         """The last (view, sequence) by (type, sender, receiver)."""
@@ -141,8 +143,8 @@ class MessageLog:
         self._last_moment = at_us
 
     def on_handled(self, record: Handled) -> None:
-        """Attributes to a twin the messages that it sent and received. Their own records name only
-        the validator."""
+        """Moves the messages that a twin sent or received to the twin's lane. ``MessageMoved``
+        records name only the validator, so they can't tell the two processes apart."""
         if not record.is_twin:
             return
         sends = (effect for effect in record.effects if isinstance(effect, Send | Broadcast))
@@ -174,29 +176,29 @@ class MessageLog:
     def _on_sent(self, record: MessageMoved) -> None:
         self.sent[record.type] += 1
         link, slot = (record.type, record.node, record.peer), (record.view, record.sequence)
-        is_new = record.sequence and record.type != Status.TYPE and self._slots.get(link) != slot
+        by_slot = record.sequence and record.type != Status.TYPE and self._slots.get(link) != slot
         self._slots[link] = slot
-        kind = self._kinds["" if is_new else record.type, self._is_near(record.at_us)]
-        number = record.sequence - 1 if is_new else kind.count
-        kind.count += 1
-        if number % kind.every == 0:
-            kind.kept[record.flight] = number
+        group = self._groups["" if by_slot else record.type, self._is_near(record.at_us)]
+        number = record.sequence - 1 if by_slot else group.count
+        group.count += 1
+        if number % group.every == 0:
+            group.kept[record.flight] = number
             is_twin = any(
                 message is record.message and node == record.node
                 for node, message in self._of_twins
             )
             self.flights[record.flight] = Flight(
                 record.type,
-                record.node + "'" * is_twin,
+                f"{record.node}'" if is_twin else record.node,
                 record.peer,
                 record.at_us,
                 self._content(record),
             )
         while len(self.flights) > self._budget:
-            background = (self._kinds[Status.TYPE, is_near] for is_near in (False, True))
+            background = (self._groups[Status.TYPE, is_near] for is_near in (False, True))
             first = next((group for group in background if group.kept), None)
             self._drop(
-                (first or max(self._kinds.values(), key=lambda group: len(group.kept))).halve()
+                (first or max(self._groups.values(), key=lambda group: len(group.kept))).halve()
             )
 
     def _drop(self, flights: set[int]) -> None:

@@ -58,12 +58,13 @@ def committee_view(
     for row in _leader_rows(scenario, members):
         table.add_row(*row)
     harms = {"halt: silence of": to_halt(n, bound)}
-    # Validators that are too few to halt the network by silence may still block requests by
-    # keeping the leadership among themselves. That is a race against each honest leader.
-    lead = to_hold_lead(scenario, n)
-    is_race = lead < to_halt(n, bound) and not only_crashes
+    # A group that is too small to block a quorum may still censor all requests, by keeping the
+    # leader's role among its members. For that it must win a race: it has to depose every honest
+    # leader before that leader commits a block.
+    colluders = to_hold_lead(scenario, n)
+    is_race = colluders < to_halt(n, bound) and not only_crashes
     if is_race:
-        harms["halt: collusion of"] = lead
+        harms["halt: collusion of"] = colluders
     harms["fork: collusion of"] = to_fork(n, bound)
     previous = None
     for what, needed in harms.items():
@@ -90,7 +91,7 @@ def committee_view(
     if is_race:
         parts.append(
             Text(
-                f"A collusion of {lead} may keep any request out by holding the lead. It must "
+                f"A collusion of {colluders} may keep any request out by holding the lead. It must "
                 "depose each honest leader before that leader commits a block."
             )
         )
@@ -103,8 +104,9 @@ def committee_view(
 def _leader_rows(
     scenario: Scenario, members: Sequence[Validator]
 ) -> Iterator[tuple[str, str, str]]:
-    """The table's rows on ``consensus.leaders``: the validators that may lead and, if they are too
-    few to block a quorum, the groups that could still halt the network by holding all of them."""
+    """Yields rows on the validators that may lead, if ``consensus.leaders`` restricts them. Once
+    all of those are silent, the network halts. If that takes fewer validators than blocking a
+    quorum does, further rows name their roles, cities and owners."""
     listed = listed_leaders(scenario)
     if not listed:
         return
@@ -122,8 +124,8 @@ def _leader_rows(
 
 
 def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
-    """Explains why no move between the validators' cities lets the network survive the loss of each
-    city; empty if some placement does, or if there is only one city."""
+    """Returns a warning if, however the validators are spread over their cities, the loss of some
+    city would halt the network. Empty if a safe placement exists, or if there is only one city."""
     n, cities = len(members), len({member.city for member in members})
     needed = cities_needed(n, fault_model)
     if cities == 1 or (needed and needed <= cities):
@@ -140,8 +142,8 @@ def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
 
 
 def _by_grouping(members: Sequence[Validator], needed: int) -> Iterator[tuple[str, str]]:
-    """Yields (grouping, its coalitions in words) for roles and for cities, unless all validators
-    share one, and for owners if the scenario names any."""
+    """Yields a pair such as ("city", "Manila; Cebu + Davao") for each way of grouping validators. A
+    grouping is skipped if all have the same role or city, or if the scenario names no owners."""
     for grouping in ("role", "city"):
         groups = [getattr(member, grouping) for member in members]
         if len(set(groups)) > 1:

@@ -77,8 +77,8 @@ def _command_lines(
 ) -> Iterable[Text]:
     """Yields a line for the run's folder, and one for each suggested command.
 
-    ``width`` is set only for the short summary. That omits the folder if there are commands, and
-    labels them with their purposes only if there are several and all of them fit.
+    ``width`` is set only for the short summary, which saves space: it omits the folder if there are
+    commands. It also omits the purposes if there is only one command, or if a line would not fit.
     """
     commands = list(commands)
     if summary.run_dir and not (width and commands):
@@ -98,7 +98,7 @@ def _full(
     short: ShortSummary,
     console: Console,
 ) -> Iterator[RenderableType]:
-    """The short summary, the rows that it has no room for, and the tables."""
+    """Yields the full summary: the short one, then the rows that it left out, then the tables."""
     marks = ASCII if console.options.ascii_only else UNICODE
     yield short.before_tables()
     title = [Row("title", summary.title)] if summary.title else []
@@ -191,7 +191,7 @@ def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
 
 
 def _first_violation(summary: RunSummary) -> Iterable[RenderableType]:
-    """Where the first check failed, and what that means, with any fault quoted in full."""
+    """Yields a section on the first violation of a check: when and where, and what it means."""
     violation = summary.first_violation
     if violation is not None and violation.check in {check.name for check in counted(summary)}:
         where = f"at {summary.clock.at(violation.at_us)}"

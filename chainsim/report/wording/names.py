@@ -77,7 +77,7 @@ class FaultNames:
         return self._names.get(id_, id_)
 
     def of(self, nodes: Iterable[str]) -> str:
-        """Lists the institutions of these nodes."""
+        """Returns the names of the institutions that run these nodes, as "A, B and C"."""
         return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
 
     def are_validators(self, nodes: Iterable[str]) -> bool:
@@ -85,7 +85,8 @@ class FaultNames:
 
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``. A ``template``
-        replaces the phrase of the fault's kind."""
+        such as ``{who} {was} down`` replaces the default one for the fault's kind. ``with_leader``
+        adds detail: it marks the leader, and says if only a party's validator was hit."""
         template = template or traits_of(fault.kind).PHRASE
         if fault.kind == "partition":
             if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
@@ -93,6 +94,7 @@ class FaultNames:
             # The phrase names only the smaller side, and no side if there are more than two.
             side = min(fault.groups, key=len, default=())
             fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
+            # Without a city or a validator on that side, there is nothing useful to name.
             if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
                 return "connections failed between parts of the network"
 
@@ -100,8 +102,8 @@ class FaultNames:
 
         def target(party: str) -> str:
             name = self.party(party)
-            # An institution can go on with its business while only its validator is away. That
-            # validator's node id is the party's id.
+            # If only the validator is down, say so, because the institution can still do business
+            # through its client node. A validator's node id equals its party's id.
             hit_nodes = {node for node in fault.nodes if party_of(node) == party}
             if is_absence and name != party and hit_nodes == {party} and party in self._members:
                 name += "'s validator"
@@ -111,7 +113,7 @@ class FaultNames:
 
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
         who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
-        return template.format(who=who, was=self.VERBS[bool(hit[1:])], kind=fault.kind)
+        return template.format(who=who, was=self.VERBS[len(hit) > 1], kind=fault.kind)
 
 
 class Names(FaultNames):
@@ -126,9 +128,10 @@ class Names(FaultNames):
         }
         super().__init__((node.id for node in summary.nodes), names)
         self._unspelled_names: Final = summary.party_names
+        """Party id -> name, for ids from which the name can't be read, as with non-Latin names."""
 
     def account(self, id_: str) -> str:
-        """Returns an account's id, after its holder's name if the id lost letters of that name."""
+        """Returns an account's id, preceded by its holder's name if the id doesn't show it."""
         return labelled(id_, self._unspelled_names)
 
     def in_cause(self, cause: Cause) -> Cause:
@@ -143,7 +146,8 @@ class Names(FaultNames):
         return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
 
     def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
-        """Returns a copy of an order, such as a freeze, with its authority's name for the id."""
+        """Returns a copy of an authority's order, such as a freeze, with the authority's id
+        replaced by its name."""
         return replace(order, authority=self.party(order.authority))
 
     def cause(self, cause: Cause) -> str:

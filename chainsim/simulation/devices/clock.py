@@ -35,14 +35,15 @@ class Clock:
         paces: tuple[Pace, ...] = (),
         because: tuple[Touched, ...] = (),
     ) -> None:
-        """``ahead_us`` is a fixed offset, added to the drift of ``paces``. ``because`` has a
-        counter for each fault that causes these, in which ``read`` counts the wrong readings."""
+        """``ahead_us`` is a fixed offset, and ``paces`` are the drift faults. ``because`` has one
+        counter for each clock fault. ``read`` counts every wrong reading there, so that the run's
+        summary can tell whether the fault had any effect."""
         self._ahead_us: Final = ahead_us
         self._paces: Final = paces
         self._because: Final = because
         drift_ppm = sum(pace.rate_ppm - PPM for pace in paces)
         self.rate_ppm: Final = max(SLOWEST_PPM, PPM + drift_ppm)
-        """Local time that passes in a second, in microseconds."""
+        """The clock's speed in parts per million of the true speed; 1,000,000 is exact."""
         self.read_at_us = 0
         """The virtual time at which ``read`` was last called."""
 

@@ -5,10 +5,13 @@ All outputs share these lines. A line says what the sender asked for. Only an ac
 says that value moved. A *system receipt* records an action of the ledger itself, and gets a line
 too.
 
-Each transaction type has a template, ``LINE``, that begins with a verb. ``{field}`` is a field of
-the transaction, and a part in brackets is left out unless its fields are set. A *form* may follow a
-colon: ``owner`` shows an account's owner, ``foreign`` treats the sender's own account as unset, and
-any other word is the noun of a count, so that ``{bars:lot}`` gives ``3 lots``.
+Each transaction type has a template, ``LINE``, that begins with a verb, such as ``transfer
+{amount}[ from {source:foreign}] to {target:owner}``. ``{field}`` is a field of the transaction, and
+a part in brackets is left out unless its fields are set. A *form* may follow a colon:
+
+- ``owner`` shows the account's owner instead of the account.
+- ``foreign`` treats the field as unset if the account is the sender's own.
+- Any other word is a noun to count, so that ``{bars:lot}`` gives ``3 lots``.
 """
 
 from __future__ import annotations
@@ -69,7 +72,8 @@ def stored_transaction(body: str, type_name: str) -> tx.Transaction | None:
         transaction = _STORED.decode(body)
     except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
         return None
-    # JSON has no bytes, so an operation that was malformed on the wire may be valid here.
+    # A body that was malformed as MessagePack may be valid as JSON, which has no type for bytes.
+    # The recorded type tells the two cases apart.
     return transaction if transaction.type == type_name else None
 
 
@@ -97,7 +101,8 @@ def transaction_line(
         elif not is_optional:  # a sender may leave a name empty
             line += text.format(*('""' if value is None else value for value in values))
     if isinstance(body, tx.SeriesRestrict) and (changes := stated_changes(body)):
-        line += f" to {changes}"  # A template can't tell a lifted limit from an omitted one.
+        # This isn't in the template, which would treat a removed limit (None) as an unset field.
+        line += f" to {changes}"
     return one_line(line)
 
 

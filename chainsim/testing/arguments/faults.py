@@ -95,7 +95,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
 def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
     """Warn of each of ``fields`` that has no effect on ``fault``, which was built from them."""
     for name, value in fields.items():
-        # ``Cluster.mangle`` itself passes these two as empty tuples, so they are no user's mistake.
+        # ``Cluster.mangle`` passes () for ``type`` and ``picks`` by default; that is no mistake.
         if value == [] or (value == () and name not in ("type", "picks")):
             warn_untested(f"an empty `{name}` counts as left out, not as none: skip this call")
     if isinstance(fault, ByzantineFault):

@@ -1,8 +1,9 @@
 """Tracks which external protocol commands may be started, and pools their idle processes.
 
 An *external protocol* is a user's consensus protocol that runs as a child process (``Child``). A
-scenario names it by its command, as in ``exec:node protocol.js``. In a first exchange, the
-*handshake*, the process answers hello with its properties, which are then added to that name.
+scenario names it by its command, as in ``exec:node protocol.js``. When the process starts, chainsim
+sends it a hello message, and it answers with its properties, such as its fault model. After this
+*handshake*, those properties become part of the protocol's name in the scenario.
 
 Only the caller can allow a command, on the command line or in Python. A command in a scenario file
 or saved run merely records what ran; it is never started without that permission.
@@ -196,8 +197,8 @@ def release(child: Child) -> None:
 def _reset(child: Child) -> bool:
     """Reset an idle child process for a new run; end it if the reset fails."""
     with suppress(ChildFailure):
-        # A fresh child has served no run, and needs no reset. Any other must answer with no
-        # effects.
+        # A child that has served no run needs no reset. The others must answer the reset with an
+        # empty list of effects.
         if child.is_idle() and (
             child.is_fresh
             or not child.decode(wire.EFFECTS, child.exchange(wire.ENCODER.encode(wire.Reset())))

@@ -2,17 +2,20 @@
 checks.
 
 The protocol is a Python subclass of ``Node`` or a child process. It orders *tokens*, strings that
-stand for batches of requests. The checks read *milestones* (steps of progress, such as a commit)
-and *claims* (a node's statements of invariants, such as its vote in a round).
+stand for batches of requests. The simulator's checks read two kinds of report. A *milestone* marks
+progress, such as a commit. A *claim* is a fact that a node asserts and the checks hold it to, such
+as "I voted for X in round 3".
 
-A full run (``replica.py``) and a run without ledger and clients (``protocol_run/``) carry out
-sends, timers and writes in their own ways. Both pass everything else through ``NodeRules``:
+Such a protocol runs either in a full simulation (``replica.py``) or alone, without ledger and
+clients (``protocol_run/``). Each has its own code for sends, timers and writes, but both apply
+these rules through ``NodeRules``:
 
-- Decisions count from 1 without gaps, and each is a submitted token or none. Every decision becomes
-  a ``committed`` milestone, a repeated one too, so that the agreement check compares them all. The
-  milestone's field ``cause`` holds the protocol's own digest of the block, if it gave one.
-- A snapshot stands for the first honest decisions up to its index, and can't reach beyond them.
-- A leader is a peer, and a node that names itself is elected.
+- A node decides log indexes from 1 on, without gaps. Each decision is a submitted token or a no-op.
+  It becomes a ``committed`` milestone even if it repeats an index, so that the agreement check sees
+  every decision. The milestone's ``cause`` holds the protocol's own digest of the block, if any.
+- A node may skip ahead by adopting a snapshot, but only over indexes that honest nodes have
+  decided.
+- A node may name only a peer as its leader. Naming itself counts as winning an election.
 - A claim must be well formed. Those of Byzantine nodes are ignored.
 - A node stays within ``limits.py``.
 
@@ -69,13 +72,13 @@ class NodeRules:
         self.decided = 0
         """The length of the node's ledger."""
         self.term = 0
-        """The term in which the node named ``elected``."""
+        """The term of the leader ``elected``."""
         self.elected = ""
         """The last leader that the node has named."""
         self.leader: str | None = id_
         """The node that should get new tokens. A node that names no leaders gets them all."""
         self.leader_changes = 0
-        """The number of times that ``leader`` was set by a report of a new term or leader."""
+        """How often the node has reported a new leader or term; 0 if it names no leaders."""
         self.halted = ""
         """The reason why the node must take no further action; empty while it may."""
         self._named: wire.Leader | None = None
@@ -91,9 +94,10 @@ class NodeRules:
     ) -> None:
         """Reset the state for a node that boots. ``greeting`` has what its protocol declares.
 
-        A ``Node`` enforces limits inside its own calls, so that the traceback shows the user's
-        line. It counts its own disk and timers, and ``refuse_sends`` makes its next send fail. For
-        a child process, ``refuse_sends`` is None, and the limits are applied here.
+        For a Python ``Node``, limits are enforced inside its own calls, so that the traceback shows
+        the user's line: it counts its disk use and timers itself, and passes ``refuse_sends``, a
+        callback that makes its next send fail. A child process has no such callback (None), and its
+        limits are enforced here.
         """
         self.decided = boot.decided
         self.term = 0
@@ -121,7 +125,7 @@ class NodeRules:
     # Limits
 
     def count(self, effect: wire.Effect) -> None:
-        """Count a timer or a write of a child process."""
+        """Count a child process's timer or disk write against its limits."""
         if self._usage is not None:
             try:
                 self._usage.add(effect)
@@ -134,7 +138,8 @@ class NodeRules:
             self._usage.timers.discard(timer)
 
     def count_own_event(self, now_us: int) -> None:
-        """Count an event that the node has caused for itself, such as a timer's expiry."""
+        """Count an event that the node caused itself, such as a timer's expiry. Too many at the
+        same virtual time are a livelock."""
         if now_us != self._instant_us:
             self._instant_us = now_us
             self._events_at_instant = 0
@@ -145,6 +150,7 @@ class NodeRules:
     def count_sends(self, copies: int, size_bytes: int) -> None:
         """Count sent messages of ``size_bytes`` in all, and stop a node that floods the network.
         The run's ``in_flight`` must already include these messages."""
+        # Counting all messages in flight is slow, so it is done only now and then.
         if not self._traffic.is_census_due(copies, size_bytes):
             return
         excess = self._traffic.excess(self.id, self._run.in_flight())
@@ -238,8 +244,9 @@ class NodeRules:
             return []
 
     def _decoded(self, claim: wire.Claim) -> Claim:
-        """Decode a claim. It doesn't wait for the disk, since the protocol has done so itself."""
-        # For a ``Node``, the size was checked in its call, without the names of classes.
+        """Decode a claim. The checks get it at once (``waits_for_disk=False``), because a user's
+        protocol is itself responsible for syncing its disk first."""
+        # A Python ``Node`` has already checked the size, when the claim was made.
         if self.is_piped and len(claim.value) > wire.MAX_CLAIM_BYTES:
             limit = f"{wire.MAX_CLAIM_BYTES:,} bytes"
             raise InvalidClaim(f"its value has more than {limit}. Claim a hash of it")

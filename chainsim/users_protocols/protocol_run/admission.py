@@ -4,14 +4,14 @@ A scenario or a search for failures may spell out the content of a forgery, as a
 content is based on a *model*: a genuine message that the attacker has sent or received. It may
 differ from the model only as a real attacker could make it differ:
 
-- The attacker may sign in its own name what the model's sender has signed.
+- The attacker may replace the signature of the model's sender with its own.
 - Only *mutable* fields (those that the protocol allows to be forged) change, and numbers stay
   within the ranges that the protocol declares.
 - Every signature of another validator is a copy of one that the attacker has received.
 
-A *signature* is simply a node's id in a field that the protocol has declared for signers. The
-``Layout`` knows those fields. ``lies.py`` calls these functions, and also requires that a receiver
-could parse the result.
+No cryptography is involved: a *signature* is simply a node's id in a field that the protocol has
+declared as naming a signer. The ``Layout`` knows those fields. ``lies.py`` builds the forgeries,
+and calls these functions to validate them.
 """
 
 from __future__ import annotations
@@ -48,8 +48,9 @@ def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
 def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author: str = "") -> bool:
     """Whether ``forged`` equals ``model`` outside the ``mutable`` paths.
 
-    If the model is another node's message, pass that node as ``author``. A fixed field that names
-    it is then taken for a signature that the protocol has not declared, and the result is False.
+    If the model was sent by another node, pass that node as ``author``. A fixed field that contains
+    its id may be a signature that the protocol forgot to declare. To be safe, the result is then
+    False.
     """
     paths = list(mutable)
     if () in paths:  # this whole value is mutable
@@ -57,7 +58,7 @@ def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author:
     if not isinstance(model, dict | list):
         return type(model) is type(forged) and model == forged and (not author or model != author)
     if not paths and isinstance(model, list):
-        return bool(model == forged)  # a certificate may well name the author
+        return bool(model == forged)  # a copied certificate may contain the author's genuine vote
     if type(model) is not type(forged) or parts(model).keys() != parts(forged).keys():
         return False
     for key, part in parts(model).items():

@@ -1,9 +1,10 @@
 """Runs a scenario that has a ``[schedule]``: a list of *steps*, such as deliveries, time-outs and
 restarts, which a search for failures has usually saved.
 
-The *kernel* takes these steps with a user's consensus protocol alone, without a ledger or clients.
-Afterwards, a *healthy network* without faults continues the run, to show that the protocol still
-decides. The kernel's *journal* lists all events, and the *account* condenses it for people.
+The *kernel* is the simulator that takes these steps. It runs a user's consensus protocol alone,
+without a ledger or clients. After the last step, the run continues on a *healthy network*, without
+faults, to show that the protocol can still decide. The kernel's *journal* lists all events, and the
+*account* is a short narrative made from it.
 
 Disks, submitted batches, links, forged messages and the limits of a node follow the same rules as
 in a full simulation, except that the sizes of small messages are estimated.
@@ -49,7 +50,7 @@ class Finished(NamedTuple):
     unknown_names: tuple[UnknownName, ...] = ()
     """The names in skipped steps that the protocol never used, and that may be misspelt."""
     first_healthy_step: int = 0
-    """The number of the scenario's steps that were taken. Later ones are the healthy network's."""
+    """How many of the steps taken came from the schedule. The healthy network added the rest."""
     account_length: int | None = None
     """The number of the journal's entries that the account covers; None for all."""
 
@@ -63,13 +64,15 @@ class Finished(NamedTuple):
 
 
 def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = False) -> Finished:
-    """Take the scenario's steps. With ``recovers``, go on over a healthy network if they violate
-    nothing. With ``is_told``, keep the journal, so that the run can be traced and described."""
+    """Take the scenario's steps. If ``recovers`` is set and no check has failed, continue on a
+    healthy network. If ``is_told`` is set, keep the journal, which is needed to narrate the run."""
     assert scenario.schedule is not None
     kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
     kernel.journal = TimedJournal(kernel) if is_told else None
     replay = Replay(kernel)
-    error, has_decided, account_length, taken = None, False, None, None
+    error = None
+    has_decided = False
+    account_length, taken = None, None
     try:
         with kernel.program.running(lambda: kernel.events):
             kernel.start()
@@ -77,7 +80,8 @@ def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = Fals
             if recovers and not kernel.judge.has_failed:
                 taken, entries = len(kernel.taken), len(kernel.journal or ())
                 has_decided = Recovery(kernel).decides()
-                if not kernel.judge.has_failed:  # leave an uneventful end out of the account
+                # Narrate the healthy network's part only if a check failed in it.
+                if not kernel.judge.has_failed:
                     account_length = entries
     except PROTOCOL_ERRORS as raised:
         error = raised

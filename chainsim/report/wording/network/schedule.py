@@ -1,8 +1,9 @@
 """Narrates a scripted run of a consensus protocol, step by step, for the terminal and the report.
 
 Such a run has no ledger or clients. It follows a *schedule*, a list of deliveries, time-outs and
-restarts, which is usually a counterexample that a search has saved. The run's *account* has one
-``Line`` for each action, and each becomes a sentence such as "v1 crashes before the next action."
+restarts, which is usually a counterexample that a search has saved. The run records its actions in
+``run.account``, one ``Line`` for each. This module turns a ``Line`` into a sentence such as "v1
+crashes before the next action."
 
 A *token* is a short string that stands for a batch of requests. A *lie* is a message that a
 Byzantine node has forged. A *twin* is a second copy of a Byzantine node.
@@ -23,7 +24,7 @@ from chainsim.support.text.quantities import plural
 from scenarios.tables.schedule_spec import TWIN
 
 MAX_TRUNK: Final = 3
-"""The number of common blocks that are drawn before two chains part."""
+"""The number of shared blocks that the drawing of a fork shows before the branches."""
 OPERATIONS: Final = {
     "new-token": "the liar's own token",
     "next": "one higher",
@@ -70,13 +71,13 @@ def ending(run: ScheduleRun) -> str:
 
 
 def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
-    """Yields ``(label, line, sentence)`` for each line. The label names the round, and is empty
-    while that stays the same. It also names the log index if the run gets beyond the first."""
+    """Yields ``(label, line, sentence)`` for each line. The label, such as "round 2", is set only
+    where a new round begins. If the run reaches a second log index, it is "index 2, round 1"."""
     has_indexes = any(line.index > 1 for line in account if line.round is not None)
     shown, index = None, 0
     for line in account:
         label = ""
-        if line.round is not None and line.action != "late":
+        if line.round is not None and line.action != "late":  # a late message has an old round
             if has_indexes and line.index:
                 index = line.index
             if (index, line.round) != shown:
@@ -86,9 +87,9 @@ def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
 
 
 def chains(account: Sequence[Line]) -> list[str]:
-    """Draws a fork in two lines of text: the first decided chain that conflicts with the last one,
-    and below it that last one. Empty without a fork, or if the protocol's blocks name no
-    parents."""
+    """Draws a fork as two lines of text. The lower one is the chain that was decided last, and the
+    upper one is the earliest decided chain that conflicts with it. Returns [] if there is no fork,
+    or if the protocol's blocks don't name their parents."""
     decisions = [line for line in account if line.chain]
     for first in decisions:
         last = decisions[-1]
@@ -105,7 +106,7 @@ def chains(account: Sequence[Line]) -> list[str]:
 
 
 def sentence(line: Line) -> str:
-    """Describes a line's action, with the content of any blocks that it is the first to name."""
+    """Describes a line's action. Blocks that appear for the first time get their content added."""
     return with_blocks(_event(line), line.blocks)
 
 
@@ -163,8 +164,9 @@ def _tokens(line: Line) -> str:
 
 
 def _arrivals(line: Line) -> str:
-    """The end of a send's sentence: who received the message, and who missed it."""
-    # ``complete`` has the nodes that heard every sender.
+    """Returns the end of the sentence on a send: who received the message, and who missed it."""
+    # One line may stand for several nodes that send the same message. ``complete`` collects the
+    # receivers that heard all of them.
     complete, clauses = [], []
     for arrival in line.arrivals:
         others = sorted({sender for sender in arrival.senders if sender != arrival.node})

@@ -1,7 +1,11 @@
 """Describes how a network served a steady load, for the summary and the tables of ``--vary``.
 
-A *load* is a workload with a rate. Its *arrivals* (requests, transfers or trades) are *offered* at
-that rate, and *served* once they have a result. The network either *keeps up* or *falls behind*.
+A *load* is a workload that sends at a constant rate. Its *arrivals* (requests, transfers or trades)
+are *offered* at that rate, and *served* once they have a result. The network either *keeps up* or
+*falls behind*.
+
+To find out why it falls behind, chainsim may repeat the run with a setting raised. If that *trial*
+serves more, the setting is reported as the *limit*.
 """
 
 from __future__ import annotations
@@ -29,17 +33,17 @@ class Limit(NamedTuple):
     name: str
     """The tested setting or the fault that limited the rate served; empty if none is known."""
     detail: str = ""
-    """The gain that a trial with a higher limit showed, or else what was measured."""
+    """How much more a trial served with the setting raised; or else the measured bottleneck."""
 
 
-_OF_DELAYS: Final[dict[Delay, Limit]] = {
+_LIMIT_BY_DELAY: Final[dict[Delay, Limit]] = {
     "outage": Limit("an outage"),
     "absent-client": Limit("a client without service"),
     "earlier-steps": Limit("waits for earlier steps", "this is not the network's capacity"),
     "request_window": Limit("", f"requests waited mostly for their clients' {WINDOW_SETTING}"),
     "network": Limit(""),
 }
-"""The limit to report for each main cause of delay, if no bottleneck explains more."""
+"""What requests mostly waited for -> the limit to report, unless a bottleneck was identified."""
 
 
 def rate(per_hour: int | None, things: str = "") -> str:
@@ -52,18 +56,18 @@ def rate(per_hour: int | None, things: str = "") -> str:
 
 
 def limit_of(load: ServedLoad) -> Limit | None:
-    """The limit on a load's rate; None unless the network fell behind."""
+    """Returns the reason why the network fell behind a load; None if it did not."""
     if load.delay is None:
         return None
-    bottleneck, of_delay = load.bottleneck, _OF_DELAYS[load.delay]
+    bottleneck, delay_limit = load.bottleneck, _LIMIT_BY_DELAY[load.delay]
     if bottleneck is None:
-        return of_delay
+        return delay_limit
     if bottleneck.relief:  # a trial with another value of the setting confirmed the limit
         return Limit(bottleneck.relief.setting, bottleneck.description)
-    # A saturated resource can itself cause the delay, such as waits for earlier steps. So the delay
-    # is named as the limit only if no resource is saturated.
-    if of_delay.name and bottleneck.resource == "none":
-        return of_delay
+    # If a resource is saturated, the waits may be only a symptom of that. So they are reported as
+    # the limit only if no resource is saturated.
+    if delay_limit.name and bottleneck.resource == "none":
+        return delay_limit
     return Limit("", bottleneck.description)
 
 
@@ -86,8 +90,8 @@ def load_text(
         transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")
         lines.append(f"the offer is {transactions}")
     times = (f"{label} {figures[key]}" for label, key in LOAD_PERCENTILES.items() if key in figures)
-    lines += [GAP.join(times), GAP.join(_shortfalls(load)), _verdict(load, moment)]
-    if load.probed_us:  # a second, longer load was tried
+    lines += [GAP.join(times), GAP.join(_failure_counts(load)), _verdict(load, moment)]
+    if load.probed_us:  # the run was repeated with a longer load, to get a clear verdict
         length = long_duration(load.probed_us)
         if load.needs_us:
             lines.append(f"a longer load of {length} gave no verdict")
@@ -135,9 +139,9 @@ def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
     return text + (f"{GAP}backlog cleared at {moment(load.cleared_us)}" if load.cleared_us else "")
 
 
-def _shortfalls(load: ServedLoad) -> Iterator[str]:
-    """Yields counts of the arrivals that did not succeed. The rate served includes refusals, and so
-    would hide them."""
+def _failure_counts(load: ServedLoad) -> Iterator[str]:
+    """Yields counts of the arrivals that did not succeed. They are shown because a refusal counts
+    as served, so the rate alone would look healthy."""
     if load.lacked_funds:
         yield f"{load.lacked_funds:,} refused because the payers ran out of cash or securities"
     if others := load.refused - load.lacked_funds:

@@ -1,8 +1,11 @@
 """Describes the targets of a fault for its *lane*, which is its row in the summary's timeline.
 
-A lane has a label with the ids of the nodes or cities, and a remark that says what those nodes are
-and what happened, such as ``validator (leader) down``. A node is a validator, a candidate (which
-waits to become one), an observer or a client.
+Such a row has a label, with the ids of the nodes or cities, and a remark that says what those nodes
+are and what happened, such as ``validator (leader) down``. A node is a validator, a candidate
+(which waits to become one), an observer or a client.
+
+A scenario can give a target as a node id, as ``city:NAME``, or as a *selector*: a rule such as
+``primary`` or ``random:2`` that picks nodes during the run.
 """
 
 from __future__ import annotations
@@ -26,7 +29,8 @@ ID_CELLS: Final = 18
 
 
 class Targets(Names):
-    """Describes faults by the kinds of their nodes, where ``Names`` names the institutions."""
+    """Describes faults by the kinds of node that they hit, as in "2 validators down". The base
+    class ``Names`` would name the institutions instead."""
 
     def __init__(self, summary: RunSummary, scenario: Scenario | None) -> None:
         super().__init__(summary)
@@ -43,11 +47,12 @@ class Targets(Names):
             self._candidates.update(change.joined)
 
     def of(self, nodes: Iterable[str]) -> str:
+        """Returns the ids of these nodes, as "A, B and C"."""
         return listed(first_few(map(shown_node, nodes))) or "a participant"
 
     def shown(self, fault: FaultLine) -> tuple[str, ...]:
-        """Returns the cities or nodes for a lane's label. If the fault's phrase says what kind of
-        node was hit, the label needs only the id of the node's party."""
+        """Returns the cities or nodes for a lane's label. If the remark already says "validator" or
+        "client" (its template has ``{who}``), the label has just the id of the node's owner."""
         name = party_of if "{who}" in traits_of(fault.kind).PHRASE else shown_node
         targets = fault.places or [name(node).removeprefix("city:") for node in _hit(fault)]
         return tuple(dict.fromkeys(targets)) or ("network",)
@@ -76,7 +81,7 @@ class Targets(Names):
                 notes.append(f"leader {fault.leader}" if members[1:] else "leader")
             noun = plural(len(members), kind) if members[1:] and kind != "nodes" else kind
             words.append(f"{noun} ({'; '.join(notes)})" if notes else noun)
-        # A lane has no finite verb: "validator down".
+        # Remarks omit "was" and "were", as in "validator down".
         return template.format(who=listed(words) or "network", was="", kind=fault.kind)
 
     def _validators_in(self, cities: Sequence[str], fault: FaultLine) -> list[str]:
@@ -89,12 +94,12 @@ class Targets(Names):
 
     def _kind(self, node: str, at_us: int) -> str:
         """Returns the noun for what a node was at the time ``at_us``."""
-        if _is_selector(node):  # A run doesn't record which nodes were on which side.
+        if _is_selector(node):  # the run doesn't record which nodes a partition's selector chose
             return "validator" if node == "primary" else "nodes"
         for change in reversed(self._highlights.reconfigurations):
             if change.at_us <= at_us and node in (*change.joined, *change.left):
                 return "validator" if node in change.joined else "former validator"
-        # A founder has been in the validator set since block 1.
+        # The node has not joined or left so far, so it is a validator only if it was from block 1.
         entries = (entry for entry in self._summary.nodes if entry.id == node)
         if any(not entry.terms or entry.terms[0].from_height < 2 for entry in entries):
             return "validator"
@@ -110,12 +115,12 @@ def _hit(fault: FaultLine) -> Sequence[str]:
     if not fault.groups:
         return fault.nodes
     (side,) = fault.groups
-    # If the side is the fault's whole target, ``nodes`` has the nodes that its selectors chose.
+    # A one-sided partition may be given by selectors. ``nodes`` then has the nodes that they chose.
     if side == fault.targets and any(map(_is_selector, side)):
         return fault.nodes
     return side
 
 
 def _is_selector(name: str) -> bool:
-    """Whether a name is a rule for choosing nodes, such as ``random:2``, and no node or city."""
+    """Whether a name is a rule for choosing nodes, such as ``random:2``."""
     return name == "primary" or (":" in name and not name.startswith("city:"))

@@ -36,9 +36,9 @@ from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 
 UNTESTED: Final = "met no request and caused no outage"
-"""The reason why a fault is untested."""
+"""Describes a fault that the run did not put to the test: it overlapped with no request."""
 UNTESTED_LIMIT: Final = "no fault put it to the test"
-"""The reason why a limit on outages is untested."""
+"""Describes a scenario's limit on outages that held only because all faults were untested."""
 
 MAX_REASONS: Final = 2
 """The summary's last line gives at most this many reasons why faults did nothing."""
@@ -119,7 +119,8 @@ def unmet(run: RunResult | RunSummary) -> Phrase:
 
 
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:
-    """Say whose requests were kept out. Faults may share a request, so the phrase counts none."""
+    """Say whose requests were censored. It gives no count, since several faults may have censored
+    the same request."""
     entries = [entry for fault in faults for entry in gravely_censored(fault)]
     entries.sort(key=lambda entry: -entry.waited_us)  # only the first few are named
     faked = [entry for entry in entries if entry.faked]
@@ -161,8 +162,9 @@ def while_closed(service: Service, outage: Outage) -> str:
 
 
 def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
-    """Yields a phrase for each of the ``max_reasons`` commonest pairs of a fault's kind and the
-    reason why it did nothing. A last phrase counts the remaining faults without effect."""
+    """Yields phrases such as "2 crash faults did nothing: …". Faults are grouped by kind and
+    reason. The ``max_reasons`` largest groups get a phrase each, and a last phrase counts the
+    rest."""
     idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:

@@ -24,7 +24,7 @@ from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 
 RESUMPTION_US: Final = 2 * HOUR_US
 _HALF_MINUTE_US: Final = 30 * SECOND_US
-"""The margin with which an outage is compared with the limit to the nearest minute."""
+"""Outages are rounded to the minute, so one may exceed the two hours by less than this."""
 _RESTORED: Final = {
     "repair": "once the fault had ended",
     "restart": "after the restart",
@@ -54,42 +54,44 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     restored_by: str = "repair"
     """The kind of that event."""
     doubled: Period | None = None
-    """The part of the longest outage in which validators only waited for a doubled time-out."""
+    """The part of the longest outage in which validators only waited out a view-change time-out,
+    which had grown by doubling after each failed attempt."""
     doubled_elsewhere: Period | None = None
     """The longest wait for a doubled time-out in any other outage."""
     leader_changes: int = 0
     leader_calls: int = 0
-    """The changes of the leader that were called for, including those that never completed."""
+    """The number of attempted leader changes, including those that never completed."""
     is_only_failover: bool = False
-    """Whether each outage was a change of the leader after which another validator led."""
+    """Whether every outage was just a leader change that installed a different leader."""
     is_over: bool = True
     """False if the run ends in an outage, or has ``unopened_days``."""
     is_longest_over: bool = True
     """False if the run ends in its longest outage, so that ``longest_us`` is a lower bound."""
     unopened_days: int = 0
-    """The business days that closed before the ledger had opened them. Each ends an outage, though
-    service has not resumed."""
+    """The number of business days that an outage kept from opening at all. Such an outage is
+    recorded as ending with the day's opening hours, although service has not resumed."""
     is_out_of_hours: bool = False
     """Whether all outages began and ended while the market was closed."""
     is_observed: bool = True
     """False if the state of the service is unknown for a part of the run."""
     is_presumed: bool = False
-    """Whether an attack that the user wrote may have stopped the service unnoticed, while no
-    request waited. The measured outages are then lower bounds."""
+    """Whether service was only assumed for some time. An attack written by the user shows as an
+    outage only while requests are waiting, so the measured outages are then lower bounds."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
     """Whether every outage ended within two hours, to the nearest minute. None if that is unknown:
     the run ends less than two hours into an outage, or traces are missing."""
     completed: bool | None = None
-    """Whether the outages let all that was due on their days settle on time. None if that is
-    unknown: settlements are still open, nothing was due, or the run was interrupted or is a
-    deployment."""
+    """Whether everything that was due on the days of the outages settled on time. None if that is
+    unknown: settlements are still open, nothing was due, the run was interrupted, or the data comes
+    from a deployed network."""
     has_other_breaches: bool = False
-    """Whether ``completed`` leaves out settlements that failed or were late for other reasons."""
+    """Whether some settlements failed or were late for reasons other than the outages.
+    ``completed`` ignores them."""
     omits_blocked: bool = False
     """Whether ``completed`` leaves out settlements that an authority's order blocked."""
     is_only_unsold: bool = False
-    """Whether unsold securities are all that failed or was late."""
+    """Whether the only loss is that securities on offer stayed unsold."""
     is_only_late: bool = False
     """Whether all that was due has settled, though perhaps late."""
     is_extended: bool = False
@@ -104,8 +106,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def after_fault(self) -> str:
-        """A clause on ``after_fault_us``. That part of an outage is measured, whereas the fault's
-        own length is an assumption of the scenario."""
+        """A clause such as "after the restart, recovery took 5 s". This time is worth reporting
+        because the run measures it, whereas the scenario merely assumes the fault's own length."""
         if self.after_fault_us is None:
             return ""
         is_prompt = self.after_fault_us < SECOND_US
@@ -141,15 +143,17 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
-    """Returns the outages of a run, judged by the two objectives. Only real days are judged, since
-    compressed ones don't shorten the network's time-outs. A run that is cut short or breaks a
-    safety rule can miss an objective, but not meet it."""
+    """Returns the outages of a run, judged by the two objectives.
+
+    Runs with compressed days are not judged: their time-outs keep their real length, so an outage
+    takes an unrealistic share of a day. A run that is cut short or violates safety can miss an
+    objective, but never counts as meeting it."""
     service, money, outages = summary.service, summary.money, interruptions(summary)
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     restored = longest.restored_by if longest and longest.is_over else None
     other_waits = [outage.doubled for outage in outages if outage.doubled and outage is not longest]
-    # A day was never opened if an outage still waits for its opening when the opening hours end.
+    # Count the outages that lasted until closing time without the business day having opened.
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
         period.reason.kind == "day-not-opened"
@@ -165,10 +169,10 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     )
     # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
-    is_counted = bool(money.totals) and money.source == "plan"
+    has_plan = bool(money.totals) and money.source == "plan"
     may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
-    def judged(*, is_missed: bool, is_known: bool) -> bool | None:
+    def verdict(*, is_missed: bool, is_known: bool) -> bool | None:
         """Returns whether an objective is met; None if the run doesn't show that."""
         is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
         return not is_missed if is_decided else None
@@ -193,24 +197,24 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_observed=is_observed,
         is_presumed=bool(service.presumed_us),
         has_real_days=summary.clock.is_real,
-        resumed_in_time=judged(
+        resumed_in_time=verdict(
             is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
             is_known=is_observed and is_over and not may_be_too_long,
         ),
-        completed=judged(
+        completed=verdict(
             is_missed=completion == "missed" and not summary.is_cut_short,
-            is_known=is_counted and is_over and completion != "unknown",
+            is_known=has_plan and is_over and completion != "unknown",
         ),
         has_other_breaches=completion == "apart",
         omits_blocked=bool(summary.highlights and summary.highlights.completion_omits_blocked),
         is_only_unsold=money.is_only_unsold,
-        is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
+        is_only_late=is_sound and has_plan and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
     )
 
 
 def interruptions(summary: RunSummary) -> list[Outage]:
-    """The run's outages, except the ordinary election of its first leader, which releases up to
-    0.14.0 recorded as one."""
+    """Returns the run's outages. Runs saved by releases up to 0.14.0 list the election of the first
+    leader as an outage, which is left out."""
     outages = summary.service.outages()
     return [outage for outage in outages if not outage.is_start_up(summary.faults)]

@@ -1,11 +1,12 @@
 """Formats a run's settlement totals as amounts and phrases, for every kind of output.
 
-A *row* is one settlement. The table of settlements has a ``Line`` for each asset, whose columns, or
-*parts*, total the rows that were on time, late, failed or open. A ``Sum`` has the count and value
-of some rows, and a ``Setback`` groups the failed, late or delayed rows that share a reason.
+A *row* is one settlement, and a ``Sum`` has the count and value of some rows. The totals have a
+``Line`` for each asset, with one ``Sum`` for each *part*: on time, late, failed or open. A
+``Setback`` groups the failed, late or delayed rows that share a reason.
 
 An *order* of an authority, such as a freeze, *blocks* settlements. Value *escapes* if a fault lets
-it settle despite the order. Harm happens *anyway* if the same run without faults has it too.
+it settle despite the order. A run may be *compared* with the same run without faults; harm that
+occurs in both happens *anyway*. A run is *cut short* if it stopped before its planned end.
 """
 
 from __future__ import annotations
@@ -88,7 +89,7 @@ def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
 
 
 def is_commodity(summary: Settlements, asset: str) -> bool:
-    """Whether an asset is counted in a unit such as ounces, and not in the code of a currency."""
+    """Whether an asset is counted in a unit such as "oz". Currency codes are in upper case."""
     return not summary.units.get(asset, "").isupper() and asset in summary.units
 
 
@@ -103,7 +104,8 @@ def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None =
 
 
 def heading(summary: Settlements, column: Column, is_cut_short: bool = False) -> str:
-    """The heading of a column. In a run that is cut short, what is overdue has not failed yet."""
+    """Returns a column's heading. In a run that is cut short, overdue rows might still have
+    settled, so they aren't simply called failed."""
     if column == "on_time":
         return on_time(summary.details)
     return "overdue or failed" if is_cut_short and column == "failed" else HEADINGS[column]
@@ -137,6 +139,7 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     if failures and all(setback.order for setback in failures):
         verb = "was blocked by an order only with the faults"
+    # ``is_foreseen`` marks rows that will never be paid, but whose deadline is after the run's end.
     elif not_due := [
         failure for failure in failures if failure.is_foreseen and not failure.defaults
     ]:
@@ -186,8 +189,7 @@ def blocked(summary: Settlements) -> str:
 
 
 def defaulted(summary: Settlements) -> str:
-    """A phrase on all that issuers lacked the cash to pay; empty if there is none. If nothing else
-    failed, it includes the phrase of ``failed``."""
+    """Returns a phrase on the payments on which issuers defaulted for lack of cash, or else ""."""
     sums: dict[str, Sum] = {}
     series = []
     for setback in summary.setbacks or ():
@@ -210,7 +212,7 @@ def is_only_default(summary: Settlements) -> bool:
 
 
 def queue_overflow(summary: Settlements) -> str:
-    """A phrase on the rows that found the ledger's queue full; empty if there are none."""
+    """Returns a phrase on the rows that were refused because the ledger's queue was full, or ""."""
     if not summary.queue_overflow:
         return ""
     return f"the ledger's queue was full and refused {plural(summary.queue_overflow, 'settlement')}"
@@ -223,8 +225,8 @@ def late(summary: Settlements) -> str:
 
 
 def _subjects(summary: Settlements, part: Breach) -> list[Total]:
-    """Returns the totals by subject (such as one coupon) that make up a part; empty if the stored
-    summary had no room for all of them."""
+    """Breaks the failed or late rows down by subject, such as one coupon or one auction. Returns []
+    if the summary's list of subjects was truncated, and so doesn't cover all those rows."""
     totals = [total for total in summary.details.totals if COLUMN_OF.get(total.outcome) == part]
     return totals if sum(total.count for total in totals) == summary.count(part) else []
 
@@ -248,8 +250,10 @@ def _harm(summary: Settlements, part: Breach, verb: str) -> str:
 
 
 def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "") -> str:
-    """Appends to ``words`` how much of ``part`` the faults caused, or ``if_all`` if all of it."""
-    # With offsets, the faults' share is a net amount, which describes no set of rows.
+    """Appends a clause to ``words`` on how much of the failed or late value the faults caused. If
+    they caused all of it, ``if_all`` is appended instead."""
+    # If the faults harmed some rows and helped others, only their net effect is known. A clause
+    # such as "5.00 EUR of it" would then be misleading.
     if summary.has_offsets(part):
         return words
     caused = {line.asset: line.caused(part) for line in summary.totals}
@@ -265,7 +269,7 @@ def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "")
 
 
 def _is_later_still(summary: Settlements) -> bool:
-    """Whether the faults further delayed a row that is late without them too."""
+    """Whether some row is late even without the faults, but later with them."""
     if summary.setbacks is not UNSET:
         return any(setback.result == "later" for setback in summary.setbacks)
     # Older summaries have only the worst rows, each with its result in the run without faults.
@@ -274,7 +278,8 @@ def _is_later_still(summary: Settlements) -> bool:
 
 
 def extension(summary: Settlements) -> str:
-    """A clause on the extension of the day that was used or needed; empty if there is none."""
+    """Returns a clause on how long the business day was, or would have had to be, kept open after
+    its regular close; empty if it needed no extension."""
     failed = sum(line.caused("failed").count for line in summary.totals)
     return describe(summary.extension, failed) if summary.extension else ""
 
@@ -337,8 +342,8 @@ def escaped(summary: Settlements) -> str:
 
 
 def extra(summary: Settlements) -> str:
-    """Returns a phrase on all that settled only because of the faults; empty if the phrase of
-    ``escaped`` already covers all of it."""
+    """Returns a phrase on the rows that settled with the faults, but not without them. It is empty
+    if all of them escaped an order, which ``escaped`` reports."""
     if summary.count("extra") == sum(escape.count for escape in summary.escapes or ()):
         return ""
     sums = values(summary, "extra", MAX_ASSETS)
@@ -433,7 +438,7 @@ def conversion(per_usd_e4: Mapping[str, int]) -> str:
 
 
 def waits(held: HoldUp) -> str:
-    """Says how long value was held up before it settled; the average is weighted by value."""
+    """Says how long the faults made payments wait, at most and on average (weighted by value)."""
     longest, mean = map(long_duration, (held.duration_us, held.mean_wait_us))
     return (
         f"up to {longest}" if mean == longest else f"up to {longest} ({mean} on average, by value)"

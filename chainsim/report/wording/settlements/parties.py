@@ -18,15 +18,16 @@ from chainsim.support.text.scales import Scale
 
 
 class Burden(NamedTuple):
-    """The harm to one party in one asset, less any that it is known to suffer without faults."""
+    """The harm to one party in one asset. Harm that also occurs without faults is subtracted, if
+    the run was compared with such a run."""
 
     name: str
     """The party's name; empty in the row that adds up all the remaining parties."""
     failed: Sum
     late: Sum
     extra_liquidity: int | None
-    """The largest rise in its net debit on any day; None if that is unknown, because the summary
-    keeps only the 30 largest rises."""
+    """How much more cash the party needed on its worst day than without the faults. None if that is
+    unknown, because the summary keeps only the 30 largest such amounts."""
 
 
 class PartyTable(NamedTuple):
@@ -46,8 +47,10 @@ class PartyTable(NamedTuple):
 
 
 def shared_scale(money: Settlements, total: Line) -> Scale:
-    """Returns the scale, such as millions, that the short summary's tables share for an asset."""
-    # Harm is often a small part of what was due. Dividing by 1,000 permits the next smaller scale.
+    """Returns the scale, such as millions, in which the summary's tables show an asset's
+    amounts."""
+    # The harm is often far smaller than the total due. So that it doesn't round to zero, the total
+    # may be shown one scale too small, as in "2,500 million".
     harm = max(total.failed.value, total.late.value) or total.delayed.value or total.due.value
     return wording.scale(money, [harm, total.due.value // 1000], total.asset)
 
@@ -67,14 +70,16 @@ def _amounts(row: Burden) -> tuple[int, int, int]:
 
 
 def _burdens(money: Settlements, asset: str, names: Names) -> Iterator[Burden]:
-    """Yields each party's harm, from the run's list of payees and its list of liquidity needs. Both
-    keep only their worst entries, so a party that one list lacks counts as unharmed only if that
-    list is complete."""
+    """Yields each party's harm. It joins two lists of the summary: the payees and the liquidity
+    needs. Both are cut to their worst entries, so a party that is missing from a list counts as
+    unharmed only if that list was not cut."""
     lines = {line.party: line for line in money.payees if line.asset == asset}
     needs = [need for need in money.liquidity if need.currency == asset and need.extra]
     extra = {need.party: need.extra for need in reversed(needs)}  # the largest comes first
     # The extra liquidity of an unlisted party: none if the list is complete, otherwise unknown.
     unlisted = 0 if money.is_compared and len(needs) < MAX_PARTIES else None
+    # The entry without a party adds up all unlisted payees. If it shows no harm, then a party that
+    # only needed liquidity is known to have received everything on time, and can get a row.
     others = lines.get("", unharmed := Line(asset=asset))
     if not (others.caused("failed") or others.caused("late")):
         lines = dict.fromkeys(extra, unharmed) | lines

@@ -1,12 +1,17 @@
 """Explains failed and late settlements in the sentences of a run's short summary.
 
 An example is "5.00 EUR failed to settle (2 transfers), because of the faults". The input is a
-``Story``, the facts of the run. Each ``Setback`` in it stands for settlements with the same result
-and reason. Its *origin* is ``faults``, ``anyway`` (it also happens without faults) or ``unknown``,
-and no sentence mixes what the faults caused with the rest.
+``Story``, which holds the facts of the run. The terms here are:
 
-A *loss* is a setback that the faults caused or that the run's verdict warns of. An *order* is an
-authority's command, such as a freeze; value *escapes* if a fault lets it settle despite the order.
+- A ``Setback`` stands for the settlements that went wrong in the same way, for the same reason.
+- Its *origin* is ``faults``, ``anyway`` (it also happens in the same run without faults) or
+  ``unknown`` (there was no such run). The last two are *unattributed*. No sentence mixes them with
+  what the faults caused.
+- Its ``ground`` is the immediate reason, such as a lack of cash, and its ``cause`` is the root
+  cause, such as an outage.
+- A *loss* is a setback that the faults caused, or that the run's verdict warns of.
+- An *order* is an authority's command, such as a freeze. Value *escapes* if a fault lets it settle
+  despite the order.
 """
 
 from __future__ import annotations
@@ -39,7 +44,8 @@ from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from scenarios.values.units import CLOCK_DAY_US
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
-"""For each warning of the verdict (a *concern*), the results of the setbacks behind it."""
+"""For each warning (*concern*) of the verdict, the values of ``Setback.result`` that it covers.
+``later`` means late even without the faults, but more so with them."""
 
 MIN_DELAY_US: Final = 60_000_000
 """One minute. Shorter delays go unreported, and shorter lateness is not rounded to minutes."""
@@ -59,17 +65,17 @@ class Explanation(NamedTuple):
 def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanation]:
     """Explains the losses, and then other setbacks, such as what an order blocked as intended. It
     leaves out what the summary's ``opening`` sentences have already said."""
-    told = [phrase.setbacks for phrase in opening]
+    in_opening = [phrase.setbacks for phrase in opening]
     losses, unattributed = _losses(story), _of_origin(story.money, "anyway", "unknown")
     groups = losses + _grouped(setback for setback in unattributed if not _is_loss(story, setback))
     for group in groups[:MAX_SETBACKS]:
         if group in losses and _is_default(group):  # The opening explains every default.
             continue
-        clauses = list(filter(None, _passage(story, group)))
+        clauses = list(filter(None, _clauses(story, group)))
         is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
-        if group in told:  # The opening has the first clause.
+        if group in in_opening:  # The opening has the first clause.
             clauses, is_main = clauses[1:], False
-        elif any(group[0] in setbacks for setbacks in told):  # The opening gave its cause.
+        elif any(group[0] in setbacks for setbacks in in_opening):  # The opening gave its cause.
             is_main = False
         if clauses:
             yield Explanation("; ".join(clauses), is_main)
@@ -80,8 +86,8 @@ def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanatio
 
 def comparison_hint(summary: RunSummary, story: Story) -> str:
     """Advises a comparison with a run without faults, if only that can show what they caused."""
-    # A recorded reason (``ground``), such as a lack of cash, may itself be an effect of the faults.
-    # Only the reasons that lie in the scenario's plan can't be.
+    # A ground such as a lack of cash may itself be an effect of the faults. Only two grounds can't
+    # be: the scenario planned no step for the payment, or planned it too late.
     grounds = {setback.ground for setback in _of_origin(story.money, "anyway", "unknown")}
     may_be_caused = summary.effective_faults and grounds - {"no-step", "planned-late"}
     is_unreliable = story.fork or "safety" in story.outcome.violated
@@ -109,7 +115,8 @@ def _losses(story: Story) -> list[list[Setback]]:
 
 def _is_loss(story: Story, setback: Setback) -> bool:
     if setback.is_rightly_blocked:
-        return story.outcome.tone == "bad"  # then it explains the failed steps
+        # A block by an order is intended. It is a loss only in a failed run, which it may explain.
+        return story.outcome.tone == "bad"
     return any(setback.result in _RESULTS.get(concern, ()) for concern in story.outcome.concerns)
 
 
@@ -120,7 +127,7 @@ def breaches(story: Story, column: Breach) -> list[Setback]:
 
 
 def explained(story: Story, setbacks: Sequence[Setback]) -> str:
-    """One clause on some setbacks and their cause; empty unless they all have the same one."""
+    """Returns a clause on some setbacks and their cause; empty if their causes differ."""
     if len(_grouped(setbacks)) != 1 or len({setback.origin for setback in setbacks}) > 1:
         return ""
     if setbacks[0].origin == "faults":
@@ -134,8 +141,8 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
 
 
 def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
-    """Appends to the phrase on a column's ``total`` the cause that all its setbacks share. Failing
-    that, it appends in brackets the cause shared by those that the faults caused."""
+    """Adds a "because" clause to ``total``, the phrase on all failed or all late settlements, if
+    they share a cause. If only those that the faults caused share one, it is added in brackets."""
     setbacks = breaches(story, column)
     if because := _shared_cause(story, setbacks):
         return Phrase(total.topic, f"{total.text}, {because}", setbacks)
@@ -151,7 +158,7 @@ def _shared_cause(story: Story, setbacks: Sequence[Setback]) -> str:
     causes = [cause for cause in recorded if cause and cause.kind != "unknown"]
     if not causes or len(causes) < len(setbacks):
         return ""
-    # One clause can name several absent parties, but only one step that was late.
+    # Absences can be merged ("because A and B were down"), but other causes must be identical.
     if len({cause.family if cause.kind == "absent" else cause.root for cause in causes}) == 1:
         return _because(story, setbacks)
     if all(cause.kind == "outage" or (cause.outage and cause.kind != "absent") for cause in causes):
@@ -162,11 +169,11 @@ def _shared_cause(story: Story, setbacks: Sequence[Setback]) -> str:
 def defaults(story: Story) -> Iterator[str]:
     """Yield the clauses on every default of an issuer."""
     for group in filter(_is_default, _losses(story)):
-        yield from _passage(story, group)
+        yield from _clauses(story, group)
 
 
-def _passage(story: Story, group: Sequence[Setback]) -> Iterator[str]:
-    """Yield the clauses on a group of setbacks."""
+def _clauses(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+    """Yields a clause on what happened to a group of setbacks and why, and then any details."""
     first = group[0]
     if first.origin != "faults":
         yield _unattributed_clause(story, group)
@@ -187,6 +194,8 @@ def _is_default(group: Sequence[Setback]) -> bool:
 def _unattributed_clause(story: Story, group: Sequence[Setback], payer: str = "") -> str:
     """Describes setbacks whose origin is ``anyway`` or ``unknown``, with the best known reason."""
     words = _what(story, group, payer)
+    # ``is_offset``: the faults hit these settlements, but others made up for the value.
+    # ``is_extra``: they are late, but without the faults they would not settle at all.
     if group[0].is_offset:
         return f"{words}, {_because(story, group)}, but that is no net loss"
     if group[0].is_extra:
@@ -231,9 +240,11 @@ def escapes(story: Story) -> Iterator[str]:
 
 
 def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yields clauses on a step that met a delayed order or a censored request. Either the step got
-    ahead of the order, or the simulator made it wait. The result then rests on that wait, so the
-    clauses say how to run without it."""
+    """Yields clauses on a planned step that had to follow another party's step, which was delayed.
+
+    For example, a scenario plans a freeze and then a payment, and a fault delays the freeze. Either
+    the payment overtakes it, or the simulator holds the payment back to keep the planned order.
+    Such a wait influences the result, so the clauses say how to run without it."""
     step = summary.held_back
     if not step or step.is_expected:
         return
@@ -258,6 +269,7 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
             f"{tx.NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
             "can't show whether it would have escaped"
         )
+        # Scenario files with a schema before 5 always make a step wait for such an order.
         schema = "schema = 5, or " if step.blocked == "by-schema" else ""
         yield f"to let them race, set {schema}wait = false on both steps"
         return
@@ -270,8 +282,8 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
 
 
 def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
-    """Returns the setbacks with these origins. Mere delays within the deadline count only if they
-    are long, the days last 24 hours, and no run without faults shows what the faults held up."""
+    """Returns the setbacks with these origins. Delays that met their deadline are left out, unless
+    their origin is unknown and they last a minute or more, in a run with 24-hour days."""
 
     def matters(setback: Setback) -> bool:
         if setback.result != "delayed":
@@ -284,7 +296,7 @@ def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
 
 
 def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
-    """Group the setbacks that one sentence can tell: those with the same result and explanation."""
+    """Groups the setbacks that can share a sentence: those with the same result and explanation."""
     groups: dict[object, list[Setback]] = {}
     for setback in setbacks:
         why: object = setback.ground
@@ -332,7 +344,8 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
     # close.
     if story.money.missed_close and first.result != "later":
         verb = "missed the close and settled"
-    # The length is left out for ``anyway``: in an older summary, the faults may have added to it.
+    # Give no length for the origin ``anyway``. Older summaries don't record how much of it the
+    # faults added.
     if first.origin == "anyway" or not longest_us:
         return f"{verb} late"
     return f"{verb} {_lateness(story.money, longest_us, group)}"
@@ -343,6 +356,8 @@ def _up_to(group: Sequence[Setback]) -> str:
 
 
 def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str:
+    """Returns a phrase such as "2 h late". If days are compressed, it scales the time up to a
+    24-hour day, and says so."""
     day_us = money.details.day_us or CLOCK_DAY_US
     if day_us == CLOCK_DAY_US and late_us < MIN_DELAY_US:  # rounding up would overstate it
         return f"{_up_to(group)}{long_duration(late_us)} late"

@@ -14,7 +14,8 @@ from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSumma
 from chainsim.support.text.quantities import plural
 
 MAX_VERBS: Final = 20
-"""The verbs that get a row. Later ones that end as expected are counted with the scripted steps."""
+"""Limit on the rows for verbs. Beyond it, verbs that end as expected only add to the count of
+passed steps."""
 HOLDS: Final = Cell("✓", "good")
 FAILS: Final = Cell("✗ FAILS", "bad")
 MISSED: Final = Cell("! missed", "warning")
@@ -24,7 +25,7 @@ NOT_JUDGED: Final = Cell("○", "dim")
 
 
 def check_table(summary: RunSummary) -> Table:
-    """A row for each check, with a line for each finding of a failed one."""
+    """Builds a table with a row for each check. A failed check lists its findings (violations)."""
     rows: list[tuple[Cell | str, ...]] = []
     for check in counted(summary):
         if not check.judged:
@@ -40,8 +41,8 @@ def check_table(summary: RunSummary) -> Table:
 
 
 def _findings(check: CheckLine) -> list[str]:
-    """Returns the text of each finding. A stall with the same diagnosis as the one before it is
-    shortened to the part that says who is stuck."""
+    """Returns the text of each finding. A *stall* is a liveness finding, whose text says who is
+    stuck and why. If the reason repeats that of the previous stall, it is left out."""
     texts, previous = [], None
     for finding in check.findings:
         stall = finding.stall
@@ -52,8 +53,8 @@ def _findings(check: CheckLine) -> list[str]:
 
 
 def expectation_table(summary: RunSummary) -> Table:
-    """The expectations, with one row for all scripted steps that passed. An interrupted run has
-    none, because they are not judged."""
+    """Builds a table with a row for each expectation; the scripted steps that passed share one row.
+    The table is empty for an interrupted run, whose expectations are not judged."""
     rows: list[tuple[Cell | str, ...]] = []
     passed_steps = 0
     verbs = 0
@@ -65,7 +66,7 @@ def expectation_table(summary: RunSummary) -> Table:
         elif not line.applicable:
             text = f"{line.title}: {line.shown.wanted}: {line.shown.got}"
             rows.append((NOT_JUDGED, Cell(text, "dim")))
-        elif not line.asked:  # the line only informs
+        elif not line.asked:  # the scenario accepts any result
             rows.append((Cell("·", "dim"), f"{line.name}: {line.got}; this doesn't fail the run"))
         elif line.missed or line.untested:
             rows.append((MISSED if line.missed else UNTESTED, _comparison(line)))

@@ -1,10 +1,12 @@
 """Builds the timeline of a run's short summary, which the terminal and the HTML report draw.
 
 A *lane* is one row of the timeline: a name, a strip of cells along the time axis, and a remark such
-as "validator (leader) down, 5 s to 8 s". There is a lane for the network's service, and one for
-each fault. A repeated fault has one lane, and so have like faults that begin and end together.
-Switches to standby sites have their own lane, because a run doesn't record which fault caused a
-switch.
+as "validator (leader) down, 5 s to 8 s". The first lane shows when the network was in service. Then
+each fault has a lane; a fault that repeats still has only one, and similar faults with the same
+start and end share one.
+
+A last lane lists the *site switches*, in which a node restarts at its standby site. They aren't
+shown in a fault's lane, because a run doesn't record which fault caused a switch.
 """
 
 from __future__ import annotations
@@ -36,7 +38,8 @@ ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "powe
 
 
 class Lane(NamedTuple):
-    """A line of the timeline. Only the lanes of faults have ``periods``."""
+    """One row of the timeline. ``what`` and ``when`` are the two halves of its remark. ``periods``
+    are the times at which its fault was active, and are empty in the other lanes."""
 
     name: str
     what: str
@@ -58,7 +61,7 @@ class Timeline(NamedTuple):
     """The lanes of the faults, the worst first."""
     standbys: list[Lane]
     short_ends: tuple[str, str]
-    """``start`` and ``end`` for a narrow axis: in a run of several real days, only their days."""
+    """Shorter axis labels for a narrow screen: only the dates, if the run spans several days."""
 
     def lanes(self, count: int, room: int) -> list[Lane]:
         """Returns the lanes from top to bottom. The ``count`` worst faults get a lane each,
@@ -72,7 +75,7 @@ class Timeline(NamedTuple):
         return [self.service, *shown, *self.standbys]
 
     def fault_texts(self, count: int) -> list[str]:
-        """Returns the lanes of faults and standby sites as text, for outputs that draw none."""
+        """Returns the lanes of faults and site switches as text, for outputs without a drawing."""
         lanes = self.lanes(count, NAME_CELLS)[1:]
         return [f"{lane.name}: {lane.remark}" for lane in lanes]
 
@@ -147,7 +150,7 @@ def _has_site_switch(summary: RunSummary, fault: FaultLine) -> bool:
 
 
 def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Exclusion]:
-    """Returns the periods after a fault in which its validators were running, but did not vote."""
+    """Returns the periods after a fault in which its validators were up again, but did not vote."""
     voters, effects = voters_of(summary), []
     for period in periods:
         for effect in voters.after_effects(period.nodes, period.from_us):
@@ -163,13 +166,14 @@ def _nodes_of(periods: Sequence[FaultLine]) -> set[str]:
 
 
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
-    """The uptime, and the length of all outages."""
+    """Builds the service lane, whose remark gives the uptime and the length of the outages."""
     service, outages = summary.service, interruptions(summary)
     down = _downtime(summary, recovery) if outages else ""
     uptime = summary.measured.get("uptime_ppm")
     share = f"uptime {uptime or 'unknown'}"
-    # Uptime leaves out closed hours, and service in time that was added to the run. It is then no
-    # share of the whole axis, so the text says what it is a share of.
+    # The uptime may be a share of less than the whole axis: it ignores the hours in which the
+    # market is closed, and service after the scenario's own end, if ``--fault`` made the run
+    # longer. In those cases, say how much time the percentage refers to.
     if (service.hours and outages) or (uptime and service.lengthened_from_us):
         share += f" of {long_duration(service.window_us(*UP_STATES))}"
         share += " open" if service.hours else ""
@@ -177,7 +181,7 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
 
 
 def _downtime(summary: RunSummary, recovery: Recovery) -> str:
-    """The length of all outages, their part within the opening hours, and the longest one."""
+    """Describes the outages: their total length, the part in opening hours, and the longest one."""
     outages = interruptions(summary)
     words = f"down for {outage_length(summary, recovery)}"
     open_us = sum(summary.service.counted_us(outage.from_us, outage.until_us) for outage in outages)
@@ -208,7 +212,8 @@ def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
 
 
 def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
-    """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
+    """Formats a time. In a run of several calendar days, the date is added, unless the time ends a
+    range that began on the same day, at ``since_us``."""
     clock = summary.clock
     if since_us is not None and clock.date(since_us) == clock.date(at_us):
         return clock.time(at_us)
@@ -216,7 +221,7 @@ def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> 
 
 
 def _day(summary: RunSummary, at_us: int) -> str:
-    """The day of a time in a run of several real days; empty in any other."""
+    """Returns a time's date, such as "5 Jan", if the run spans several calendar days; else ""."""
     clock = summary.clock
     local = clock.moment(at_us)
     is_one_day = clock.date(0) == clock.date(max(at_us, _end_us(summary)))
@@ -224,7 +229,8 @@ def _day(summary: RunSummary, at_us: int) -> str:
 
 
 def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
-    """Says when a lane's fault was active, such as "5 s to 8 s"; over two periods are counted."""
+    """Says when a fault was active, such as "5 s to 8 s". Three or more periods are summarised, as
+    in "3 times within 5 s to 20 s"."""
     if len(periods) == 2:  # one may lie inside the other
         return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
     from_us = periods[0].from_us

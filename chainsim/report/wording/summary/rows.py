@@ -1,7 +1,10 @@
 """Builds the labelled rows of a run's short summary: unexpected results, figures and warnings.
 
-The rows follow the summary's *opening* sentences and its timeline. A *concern* is a reason to warn
-about a run, and an *order* is an authority's command, such as a freeze.
+The summary begins with an *opening* of one or two sentences and a timeline; these rows come next. A
+*concern* is a reason to warn about a run, and an *order* is an authority's command, such as a
+freeze. A *step* is one action that the scenario plans, such as a payment. The option ``--fault``
+adds a fault to a scenario, and may make the run longer. A *probe* is an empty transaction that only
+tests the network.
 
 This module and ``validator_rows`` make rows with these labels:
 
@@ -89,8 +92,8 @@ GAP: Final = " · "
 PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
 """The labels of these figures in a row that is itself labelled "finality"."""
 NOTABLE_ENTRY_US: Final = 1_000_000
-"""The least delay from failed entry nodes (through which a client sends) that is reported. A client
-that only skips a dead node, after a time-out with another cause, loses less."""
+"""A client sends through its *entry nodes*. Time lost because they failed is reported from this
+length on; merely skipping a dead node costs less."""
 NAME_CELLS: Final = 24
 """The maximum width of a list of nodes, in terminal columns."""
 SHOWN_ELSEWHERE: Final = (
@@ -129,38 +132,38 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
 
 
 def figures(
-    summary: RunSummary, scenario: Scenario | None, told: Container[str], causes: Sequence[str]
+    summary: RunSummary, scenario: Scenario | None, reported: Container[str], causes: Sequence[str]
 ) -> Iterator[Row]:
     """Yields the figures, losses, causes, warnings and notes, in their order on the screen. The
     caller drops rows with an empty text.
 
-    ``told`` has the topics that the opening already reports, which no warning repeats. ``causes``
-    has the texts on the losses that the opening doesn't explain.
+    ``reported`` has the topics that the opening already reports, so that no row repeats them.
+    ``causes`` explains the losses that the opening leaves unexplained.
     """
     yield from load_rows(summary)
     yield Row("blocks", _blocks(summary), Topic.PERFORMANCE)
     yield Row("finality", _finality(summary), Topic.PERFORMANCE)
     yield Row("settled", _settled(summary))
-    # The opening may have the worst shortfall.
-    for shortfall in summary.shortfalls[1:] if "shortfall" in told else summary.shortfalls:
+    # The first shortfall is the worst, and the opening may have reported it.
+    for shortfall in summary.shortfalls[1:] if "shortfall" in reported else summary.shortfalls:
         text = on_branch(summary, shortfall_clause(shortfall, summary.clock))
         yield Row("shortfall", text, Topic.WARNING, "warning")
     yield from _losses(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
-    # What a passing run did not test comes next, because no other part of the summary shows it.
+    # Warnings about what the run did not test come early, because nothing else shows these gaps.
     yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
     yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
     yield from _untested(summary)
     for phrase in warnings(summary):
-        if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
+        if phrase.topic == "liveness-not-judged" and phrase.topic not in reported:
             yield Row("warning", phrase.text, Topic.WARNING, "warning")
-    # No figure shows that value went to an investor's former account, so this warning comes early.
+    # So does a payment to an account that the investor has left, since it counts as settled.
     for line in summary.expectations:
         for remark in line.warnings:
             if remark.kind == "old-account":
                 yield Row("warning", f"{line.name}: {remark.text}", Topic.WARNING, "warning")
-    if "overnight" not in told:
+    if "overnight" not in reported:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
         yield Row("overnight", owed, Topic.LOSS, "warning")
     delayed = (setback for setback in summary.money.setbacks or () if setback.result == "delayed")
@@ -177,10 +180,10 @@ def figures(
     yield from (Row("cause", text, Topic.CAUSE) for text in causes)
     yield from _lost_service(summary)
     yield Row("validators", GAP.join(_states(summary, summary.nodes)))
-    if summary.unserved and "unserved" not in told:
+    if summary.unserved and "unserved" not in reported:
         who = listed(first_few(line.party for line in summary.unserved))
         yield Row("waited", f"{who}: {business_wait(summary.unserved)}", Topic.WARNING, "warning")
-    for text in _warnings(summary, told):
+    for text in _warnings(summary, reported):
         yield Row("warning", text, Topic.WARNING, "warning")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
@@ -200,7 +203,8 @@ def figures(
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:
-    """The row of the first steady load, and one for each other that fell behind or was slow."""
+    """Yields a row for the first constant-rate workload, and for any other that the network served
+    too slowly."""
     loads = summary.load.steady
     for load in loads:
         is_first, is_behind = load is loads[0], load.keeps_up is False
@@ -226,8 +230,8 @@ def _unplanned(summary: RunSummary) -> str:
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
-    """Yields a row on the faults that met no request, and one on the limits that no fault
-    tested."""
+    """Yields a row on the faults during which no request was pending, and a row on the scenario's
+    limits on outages that held only because no fault tested them."""
     if faults := untested_faults(summary):
         named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
         yield Row("untested", f"{listed(named)} {UNTESTED}", Topic.WARNING, "warning")
@@ -242,21 +246,22 @@ def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
 
 
 class _LostTime(NamedTuple):
-    """The time that a party lost while others were served. Equal values share a summary row."""
+    """The time that a party lost while others were served. Parties with equal values share a
+    row."""
 
     length_us: int
     was_served: bool
-    """A party that always had some entry node was still served, but late."""
+    """True if the party was never cut off, and only lost time on failed entry nodes."""
     has_outage: bool
-    """Whether the party was also absent during an outage, which doesn't count."""
+    """Whether it was also cut off during a general outage. ``length_us`` excludes that time."""
     entry_us: int
-    """The notable time that failed entry nodes cost, rounded as it is shown."""
+    """The time that failed entry nodes cost, rounded for display; 0 below ``NOTABLE_ENTRY_US``."""
     entry_nodes: tuple[tuple[str, str], ...]
     """Each failed entry node, with the way in which it failed."""
 
 
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
-    """The time that parties lost while the network served the others, the longest first."""
+    """Yields rows on the time that parties lost while the others were served, the longest first."""
     service = summary.service
     slowed = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
     alike: dict[_LostTime, list[str]] = {}
@@ -264,17 +269,17 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
     for client in service.clients:
         # A fault that touched no message cost no time, and is reported as untested.
         absences = client.absences or ()
-        felt = [gap for gap in absences if not (gap.began_by and gap.began_by.fault in idle)]
-        if absences and not felt:
+        real_gaps = [gap for gap in absences if not (gap.began_by and gap.began_by.fault in idle)]
+        if absences and not real_gaps:
             continue
-        lost_us = service.lost_alone(felt).within(0, service.length_us)
+        lost_us = service.lost_alone(real_gaps).within(0, service.length_us)
         if lost_us < MIN_DELAY_US and client not in slowed:
             continue
         entry_us = (client.entry_us or 0) if client in slowed else 0
         lost = _LostTime(
             length_us=lost_us or entry_us,
             was_served=not lost_us,
-            has_outage=lost_us < spans_of(felt).within(0, service.length_us),
+            has_outage=lost_us < spans_of(real_gaps).within(0, service.length_us),
             entry_us=long_rounded_us(entry_us),
             entry_nodes=tuple((client.entry_nodes or {}).items()) if entry_us else (),
         )
@@ -308,7 +313,7 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
                 text = wording.attributed(money, text, column, ", due to the faults")
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
-            text += _planned(summary, column)
+            text += _planned_time(summary, column)
             yield Row(wording.heading(money, column, summary.is_cut_short), text, Topic.LOSS)
     if money.count("extra"):  # it offsets what failed because of the faults
         yield Row("extra", wording.extra(money), Topic.LOSS, "warning")
@@ -319,8 +324,8 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
 
 
 def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
-    """Yields a row for each limit on a series' holders, on the first purchase that it refused or
-    that lapsed at it. The row gives the limit's value at that time."""
+    """Yields a row for each holding limit (such as a cap per investor) that blocked a purchase. The
+    row describes the first such purchase, and gives the limit's value at that time."""
     by_limit: dict[object, list[Act]] = {}
     acts = (summary.highlights or Highlights()).all_acts
     for act in sorted(acts, key=lambda act: act.first_us or 0):
@@ -342,9 +347,9 @@ def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
         yield Row("limit", on_branch(summary, text), Topic.REFUSAL)
 
 
-def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
-    """Returns a row's ending, such as "; planned for 10:00" or, without a plan, "; due on …". It is
-    empty unless the summary lists every settlement of the column."""
+def _planned_time(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
+    """Says when the failed, late or open settlements should have happened: "; planned for 10:00" or
+    "; due on …". Returns "" if the summary doesn't have the details of all of them."""
     rows = [row for row in summary.money.details.worst if COLUMN_OF.get(row.outcome) == column]
     if len(rows) != summary.money.count(column):
         return ""
@@ -356,9 +361,9 @@ def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
     return f"; due on {days.pop()}" if len(days) == 1 and None not in days else ""
 
 
-def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
+def _warnings(summary: RunSummary, reported: Container[str]) -> Iterator[str]:
     for phrase in warnings(summary):
-        if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in told:
+        if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in reported:
             yield phrase.text
     yield from verb_warnings(summary)
     yield from still_waiting(summary)
@@ -393,8 +398,9 @@ def _finality(summary: RunSummary) -> str:
         if figure.metric.row == "finality" and figure.name not in repeated
     )
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
-    # Delays add up along a chain of steps, so a wait can outlast the outage; the row explains that.
-    # It can't if a client was down: ``wait`` then includes that downtime, but finality doesn't.
+    # A step waits for the steps that it depends on, so its finality can exceed the longest outage.
+    # Explain that, unless a client was down: ``wait`` then includes downtime that finality
+    # excludes.
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
@@ -442,7 +448,7 @@ def _settled(summary: RunSummary) -> str:
     if refunds:
         words += f"; {plural(refunds, 'refund')} came late"
     if timing and undated:
-        # Unsettled ones may have had a deadline or a longer delay, so they rule out the short form.
+        # The short wording needs all settlements to be undated, including those that never settled.
         is_all = undated == money.count("due")
         words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
         if timing.longest_delay_us is not None:
@@ -452,7 +458,8 @@ def _settled(summary: RunSummary) -> str:
 
 
 def _refused(summary: RunSummary) -> str:
-    """Counts the refused transactions. They are called steps if the scenario expects them all."""
+    """Returns the text that counts the ledger's refusals, such as "2 steps, as expected · 5
+    transactions in all"."""
     verbs = (line for line in summary.expectations if line.subject == "verb" and line.applicable)
     expected = sum(line.is_met and line.asked and line.got != OK for line in verbs)
     words = [f"{plural(expected, 'step')}, as expected"] if expected else []
@@ -463,7 +470,7 @@ def _refused(summary: RunSummary) -> str:
 
 
 def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
-    """Names the nodes that did not end in good order, by their state."""
+    """Yields phrases such as "v1 down" for the nodes that ended the run in an abnormal state."""
     states: dict[str, list[str]] = {}
     voters = voters_of(summary)
     absent = voters.out_at(NEVER_US) | dict.fromkeys(voters.alone, Inability.ALONE)

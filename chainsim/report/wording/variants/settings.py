@@ -98,9 +98,9 @@ def targets_of(fault: Raw) -> dict[str, list[str]]:
 
 
 class Settings:
-    """Names the settings of one scenario. It takes the parsed TOML ``document``, and no loaded
-    ``Scenario``, because loading may import a user's protocol. Without a document, entries are
-    called by their numbers."""
+    """Names the settings of one scenario. It takes the parsed TOML ``document`` rather than a
+    loaded ``Scenario``, because loading may import a user's code. Without a document, entries are
+    named by their position, as in "fault 2"."""
 
     def __init__(self, document: Raw | None = None, clock: Clock | None = None) -> None:
         self._document: Final = document or {}
@@ -137,7 +137,8 @@ class Settings:
             if isinstance(step, str):
                 fields.append(step)
             elif fields and position < len(steps):
-                # An entry can't be called by its id, kind or name if that is the very setting.
+                # When the setting is the entry's own id, kind or name, identify the entry by
+                # number.
                 is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
                 owners.insert(0, self._owner(fields[-1], step, here if is_named else {}))
                 fields = []
@@ -188,14 +189,15 @@ class Settings:
         return field_of(path) in TIMES and self._clock.is_real
 
     def moment(self, text: str) -> object:
-        """Returns the time that a value stands for, rounded as it is shown; or else the text."""
+        """Parses a time and rounds it as it is displayed, so that callers can tell whether two
+        times look the same. Other text is returned unchanged."""
         with suppress(UnitError):
             return parse_moment(text) or self._clock.rounded(parse_duration(text))
         return text
 
     def _owner(self, array: str, index: int, entry: Raw) -> str:
-        """Names the entry that contains a setting. The only workload of its kind needs no
-        number."""
+        """Names the entry that contains a setting. If a scenario has only one workload of some
+        kind, that is enough to name it, as in "the auction"."""
         if array == "workload" and entry.get("kind") and not entry.get("id"):
             kinds = [other.get("kind") for other in self._document[array] if other]
             if kinds.count(entry["kind"]) == 1:
@@ -203,10 +205,10 @@ class Settings:
         return self._entry(array, index, entry)
 
     def _entry(self, array: str, index: int, entry: Raw) -> str:
-        """Names an entry by its id or, without one, by its number, counted from 1."""
+        """Names an entry by its id or, if it has none, by its position, counted from 1."""
         kind, id_ = _SINGULARS.get(array, array), entry.get("id")
         if id_ and kind in ("party", "validator"):
-            return self.node(id_) + "'s validator" * (kind == "validator")
+            return f"{self.node(id_)}'s validator" if kind == "validator" else self.node(id_)
         if not id_:
             detail = entry.get("kind") or self.node(entry.get("dealer", ""))
             return f"{kind} {index + 1}" + (f" ({detail})" if detail else "")

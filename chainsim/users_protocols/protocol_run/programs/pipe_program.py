@@ -1,8 +1,9 @@
 """Lets the kernel run a user's consensus protocol that is an external command.
 
-The *kernel* runs a protocol alone, without a ledger or clients. ``program.py`` defines and
-documents the interfaces that it needs. Here, each event goes to a child process as a line of JSON,
-which it answers with a list of effects. One process runs all nodes.
+The *kernel* is the simulator that tests a protocol alone, without a ledger or clients. It drives
+the protocol through the interfaces ``Program`` and ``Instance``, whose methods are documented in
+``program.py``. Here, one child process runs all nodes. Each event is written to it as a line of
+JSON, and it answers with a list of *effects*, such as "send this message" or "set this timer".
 """
 
 from __future__ import annotations
@@ -56,6 +57,7 @@ class PipeProgram:
     def mutable(
         self, message: Message, _document: Any, _layout: Layout, _sender: str
     ) -> Mapping[str, Path]:
+        # The command lists the fields that a Byzantine sender may forge with each message.
         return message.mutable or {}  # type: ignore[return-value]
 
     def grammar(self, _layout: Layout, _tokens: Container[str]) -> None:
@@ -67,6 +69,7 @@ class PipeInstance:
     """Implements ``Instance``: one node in the child process, from its boot to its crash."""
 
     refuse_sends: Final = None
+    """Only a node in Python can be interrupted while it floods the network."""
 
     def __init__(self, child: Child) -> None:
         self._child: Final = child
@@ -109,7 +112,7 @@ class PipeInstance:
                 effects.append(effect)
                 continue
             last = effects[-1] if effects else None
-            if type(last) is not Message or not _continues(last, effect):
+            if type(last) is not Message or not _extends_broadcast(last, effect):
                 round_ = UNLABELLED if effect.term is None else effect.term
                 last = Message(effect.data, effect.kind or "", effect.index, round_, effect.mutable)
                 effects.append(last)
@@ -117,7 +120,7 @@ class PipeInstance:
         return effects
 
 
-def _continues(broadcast: Message, send: wire.Send) -> bool:
-    """Whether ``send`` has the same message as ``broadcast``, for a further receiver."""
+def _extends_broadcast(broadcast: Message, send: wire.Send) -> bool:
+    """Whether ``send`` carries the message of ``broadcast`` to one more receiver."""
     is_alike = send.data == broadcast.payload and send.mutable == broadcast.mutable
     return is_alike and (send.kind or "") == broadcast.kind and send.to not in broadcast.to
