@@ -95,13 +95,15 @@ def make_scenario(
 
 
 def _warn_of_unused_members(variant: type) -> None:
-    """Warn if a user's subclass of a replica has members that nothing will use: a misspelt or
-    hidden *hook* (a method that is meant to be overridden), or an attribute ``quorum``."""
+    """Warn if ``variant``, a user's subclass of a built-in replica, defines something that will
+    never be used. That is an override of a *hook* (a method meant for overriding) that is misspelt
+    or shadowed, or an attribute ``quorum``."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for warning in unused_hooks(variant):
         warn_untested(warning)
-    # The shipped replicas take their quorum from the scenario. So a subclass's ``quorum`` has no
-    # effect, unless its own methods or a base class of the user's read it.
+    # The built-in replicas take their quorum from the scenario, and ignore such an attribute. Warn
+    # only if no code of the user's could read it: the class has no methods of its own, and its base
+    # class has no ``quorum``.
     has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
     extends_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
     if "quorum" in vars(variant) and extends_shipped and not has_methods:

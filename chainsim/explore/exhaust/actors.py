@@ -5,9 +5,10 @@ on views, time-outs and so on). A *global* state consists of one *local* state f
 replica. A transition depends only on the local state and the event, so it is computed once, by
 running the real replica, and reused in every global state.
 
-Messages are numbered, and a set of them is an integer with one bit for each. A *label* is a
-message's or state's content without signatures, by which equal ones are recognised. A *renaming*
-swaps interchangeable replicas; global states that differ only by a renaming count as one.
+Messages are numbered, and a set of them is an integer with one bit for each. A *label* is the
+content of a message or state without its signatures; things with equal labels count as equal. A
+*renaming* swaps interchangeable replicas. Global states that differ only by a renaming count as one
+(symmetry reduction).
 """
 
 from __future__ import annotations
@@ -73,10 +74,11 @@ class Local:
     facts: int
     """The index in ``Actors.facts`` of the digests that the replica prepared and executed."""
     forms: tuple[int, ...]
-    """For each renaming, the index of the renamed state, shifted left to the ``WIDTH`` bits of the
-    replica's new name. The sum over all replicas identifies the renamed global state."""
+    """This state's part of the global state's key, under each renaming. The key is an integer with
+    ``WIDTH`` bits per replica. Each entry is the id of the renamed local state, already shifted
+    into the renamed replica's bits, so the key is the sum over all replicas."""
     fault: str
-    """A violation that shows in this replica alone; empty if there is none."""
+    """A description of a violation that this replica shows on its own; empty if there is none."""
     spent: bool
     """Whether the replica has used all time-outs that the bound allows."""
     timers: tuple[str, ...]
@@ -99,6 +101,7 @@ class Actors:
         self.facts: Final[list[Facts]] = []
         self._by_key: Final[dict[Any, Local]] = {}
         self._forms: Final[dict[Any, int]] = {}
+        """The id of each renamed local state; see ``Local.forms``."""
         self._fact_numbers: Final[dict[Any, int]] = {}
         self._steps: Final[
             dict[tuple[int, tuple[Event, ...]], tuple[Local, tuple[Event, ...]]]
@@ -126,8 +129,8 @@ class Actors:
         timers = tuple(sorted(host.timers.items()))
         added = {k: v for k, v in vars(host.replica).items() if k not in self._inherited}
         replica = self.labels.replica(host.replica.core, host.pool), self.labels.added(added)
-        inside = (replica, host.fired, timers, host.fault)
-        key = (host.name, inside, _mask(sent))
+        contents = (replica, host.fired, timers, host.fault)
+        key = (host.name, contents, _mask(sent))
         local = self._by_key.get(key)
         if local is None:
             honest, receivers = self.bound.honest, self.mail.receivers
@@ -138,7 +141,7 @@ class Actors:
                 events=events,
                 outbox={name: _mask(n for n in sent if name in receivers[n]) for name in honest},
                 facts=self._number_of(host.facts),
-                forms=tuple(self._forms_of(host.name, inside, sent)),
+                forms=tuple(self._forms_of(host.name, contents, sent)),
                 fault=host.fault,
                 spent=host.fired >= self.bound.timeouts,
                 timers=tuple(host.timers),
@@ -155,15 +158,15 @@ class Actors:
             self.facts.append(facts)
         return number
 
-    def _forms_of(self, name: str, inside: Any, sent: Iterable[int]) -> Iterator[int]:
-        """Yield the entries of ``Local.forms`` for the replica ``name``."""
+    def _forms_of(self, name: str, contents: Any, sent: Iterable[int]) -> Iterator[int]:
+        """Yield ``Local.forms`` for replica ``name``, given its contents and its sent messages."""
         # Compare the receivers as sets, because a renaming changes their order.
         outbox = frozenset((self.mail.labels[n], frozenset(self.mail.receivers[n])) for n in sent)
-        state = (name, inside, outbox)
+        state = (name, contents, outbox)
         for names in self.renamings:
             key = renamed(state, names) if names else state
-            place = self.bound.honest.index(names.get(name, name))
-            yield self._forms.setdefault(key, len(self._forms)) << WIDTH * place
+            slot = self.bound.honest.index(names.get(name, name))
+            yield self._forms.setdefault(key, len(self._forms)) << WIDTH * slot
 
     def _host(self, local: Local) -> ReplicaHost:
         """Rebuild a replica in state ``local`` by replaying its events from boot."""
@@ -219,8 +222,9 @@ class Actors:
     def _step(self, local: Local, events: tuple[Event, ...]) -> tuple[Local, tuple[Event, ...]]:
         """Apply ``events`` to a state; return the next state and the events that were consumed.
 
-        Unless the bound is ``plain`` (one delivery per step), a group of votes is consumed only
-        until the replica reacts. If it never reacts, the state stays the same.
+        With ``bound.plain``, a step is a single event. Otherwise it can be a group of votes, which
+        are delivered until the replica makes progress. If it makes none, the step is discarded, so
+        that states with a partial count of votes are never stored.
         """
         key = (local.number, events)
         result = self._steps.get(key)
@@ -244,20 +248,20 @@ class Actors:
     def _delivery_groups(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
         """Yield the groups of messages to deliver in one step, skipping those without effect.
 
-        Matching votes form one group, in which each occurs twice, to expose a replica that counts a
-        vote twice. A VIEW-CHANGE arrives alone only if the replica can use it, and a NEW-VIEW
-        arrives with the VIEW-CHANGEs that it names.
+        All votes for the same thing form one group. Each is in it twice, to expose a replica that
+        counts duplicates. A VIEW-CHANGE is a group of its own only if the replica can use it. A
+        NEW-VIEW is grouped with the VIEW-CHANGEs that it cites.
         """
         votes: dict[Label, list[int]] = {}
         changes: dict[Label, int] = {}
         for number in bits(arriving):
             message = self.mail.messages[number]
             if is_vote(message):
-                kind, _, *what = self.mail.labels[number]
+                kind, _sender, *what = self.mail.labels[number]
                 votes.setdefault((kind, *what), []).append(number)
             elif isinstance(message, ViewChange):
                 changes[self.mail.labels[number]] = number
-                if self._counts(local, message):
+                if self._can_use(local, message):
                     yield (number,)
         for matching in votes.values():
             yield (*matching, *matching)
@@ -269,7 +273,7 @@ class Actors:
             elif not is_vote(message) and not isinstance(message, ViewChange):
                 yield (number,)
 
-    def _counts(self, local: Local, message: ViewChange) -> bool:
+    def _can_use(self, local: Local, message: ViewChange) -> bool:
         """Whether the replica can use this VIEW-CHANGE to join a later view or start its own."""
         if local.view < message.view:
             return True

@@ -1,8 +1,12 @@
 """Reads the trace of one deployed node, across restarts, as a single sequence of records.
 
-A node writes one numbered trace file, or *journal*, per start. ``chainsim collect`` merges the
-histories of all nodes and checks them. A kill or a power cut can cut a journal short, which is
-called a *break* here. ``History`` then supplies the records that the checks would miss.
+A node, which is a validator or a client, writes one numbered trace file (a *journal*) each time it
+starts. ``chainsim collect`` merges the histories of all nodes and checks them.
+
+A kill or a power cut can lose the end of a journal, which is called a *break* here. The checks
+would take the missing records for violations, so ``History`` makes up substitutes: for executed
+blocks (``restore``), and for the results of a client's requests (``close_settled``). The caller
+iterates ``records`` once to find the gaps, calls those methods, and then iterates it again.
 """
 
 from __future__ import annotations
@@ -28,12 +32,12 @@ from nodes.effects import BlockExecuted
 SILENT_US: Final = 3 * REPORT_US
 """A process that records nothing for this long counts as paused or down."""
 NOT_RECORDED: Final = "not-recorded"
-"""The reason in a ``Refused`` record that stands in for a result which the trace has lost."""
+"""The reason in a made-up ``Refused`` record, which closes a request whose real result was lost."""
 
 
 class History:
-    """Reads one node's trace files, ignoring anything appended after construction. The summary
-    attributes are valid once ``records`` is exhausted."""
+    """The trace of one node, as far as it was written when this object was created. Attributes such
+    as ``height`` and ``traffic`` are filled in while ``records`` is iterated."""
 
     def __init__(self, folder: Folder, node: NodeId) -> None:
         self.folder: Final = folder
@@ -52,25 +56,27 @@ class History:
         self.lost_results: dict[int, Path] = {}
         """The part of ``_unanswered`` for which ``records`` adds a ``NOT_RECORDED`` refusal."""
         self.after_break: Final[dict[int, int]] = {}
-        """Request number -> start time of its journal, if the previous journal is truncated."""
+        """The requests that first appear in a journal after a break, and so may have been sent
+        before: request number -> the time at which that journal starts."""
         self.last_us = -(1 << 62)  # the time of the latest record; far in the past before the first
         self.height = 0
         self.status = NodeStatus(up=True, view=0, active=True, executed=0)
         self.snapshot: Snapshot | None = None
-        """The state at the last shutdown; None if the process was killed or still runs. It is
-        also valid while ``records`` is suspended at a ``down`` record."""
+        """The node's state at the shutdown that ends the journal read last. None if that journal
+        has no shutdown, because the process was killed or still runs."""
         self.access: Access | None = None
-        """The admitted keys that the current journal lists; None if its release recorded none."""
+        """The keys that may connect to the node, from the journal read last; None in old traces."""
         self.traffic = Traffic()
         self.unrecorded: Final[dict[Path, range]] = {}
-        """By journal: the heights that the node had when it began, but no earlier journal shows."""
-        self._lost: Mapping[int, Block] = {}
+        """Journal -> the heights that the node loaded from its disk at that start, although no
+        earlier journal records their execution."""
+        self._lost_blocks: Mapping[int, Block] = {}
         self._stored_height = 0
 
     def restore(self, blocks: Mapping[int, Block], stored_height: int) -> None:
         """Supplies ``blocks``, from which ``records`` rebuilds executions lost in a power cut.
         ``stored_height`` is the height on the node's disk. Iterate ``records`` once before this."""
-        self._lost, self._stored_height = blocks, stored_height
+        self._lost_blocks, self._stored_height = blocks, stored_height
 
     @property
     def breaks_off(self) -> bool:
@@ -80,10 +86,11 @@ class History:
     def close_settled(self, executed: Container[int], unrecorded: Iterable[int]) -> None:
         """Fills ``lost_results`` with the requests that have ended without a result in the trace.
 
-        ``executed`` are the numbers of this client's requests in the chain. They have ended, unless
-        the client still waited at its last shutdown. ``unrecorded`` are the numbers that are in the
-        chain but in no trace. All requests before one of them have ended too, because ``submit``
-        awaits earlier requests first. Iterate ``records`` once before this."""
+        ``executed`` has the numbers of this client's requests that are in the chain. Such a request
+        has ended, unless the client's last journal shows a clean shutdown while it waited.
+
+        ``unrecorded`` has the numbers that are in the chain, but in no trace. The client sends a
+        request only after all earlier ones have ended, so every lower number has ended too."""
         latest = max(unrecorded, default=0)
         self.lost_results = {
             number: path
@@ -93,7 +100,8 @@ class History:
         }
 
     def gave_up(self, executed: Container[int]) -> bool:
-        """Whether a client shut down while it waited for a request that is not ``executed``."""
+        """Whether this client shut down cleanly while it waited for a request that never reached
+        the chain. ``executed`` has the numbers of the requests that did."""
         return any(
             n not in executed and n not in self.lost_results and path in self._clean
             for n, path in self._unanswered.items()
@@ -144,23 +152,25 @@ class History:
                 return matches[-1]
         return None
 
-    def _restored(self, heights: range) -> Iterator[Record]:
+    def _rebuilt_executions(self, heights: range) -> Iterator[Record]:
         """Yields an execution record for each block at ``heights`` that ``restore`` supplied."""
-        for block in filter(None, map(self._lost.get, heights)):
+        for block in filter(None, map(self._lost_blocks.get, heights)):
             self.last_us = max(self.last_us, block.header.time_us)
             self.height = block.header.height
             yield RECORDS[BlockExecuted](self.last_us, self.node, BlockExecuted(block))
 
     def _journal_records(self, path: Path, following: Path | None) -> Iterator[Record]:
-        """Yields one trace file's records. Their times never decrease, but follow forward jumps of
-        the wall clock, which may mean that the machine slept."""
-        # ``ahead_us`` is how far the wall clock has jumped ahead of the process's own clock.
+        """Yields one journal's records, and the rebuilt ones that it lost. ``following`` is the
+        next journal, if there is one. The times of the records never decrease."""
+        # The process's own clock stops while the machine sleeps. ``ahead_us`` is how far the wall
+        # clock has jumped ahead of it, and is added to each record's time.
         ahead_us, traffic, is_up = 0, Traffic(), False
         previous_height, is_first = self.height, self.last_us < -(1 << 61)
         self.snapshot, self.access, self.height = None, None, 0
-        if is_first and self._lost and path in self.unrecorded:  # all before it is lost
+        if is_first and self._lost_blocks and path in self.unrecorded:
+            # All earlier journals are lost, so make up a start that executed their blocks.
             yield NodeChanged(0, self.node, "up")
-            yield from self._restored(self.unrecorded[path])
+            yield from self._rebuilt_executions(self.unrecorded[path])
             yield NodeChanged(self.last_us, self.node, "down")
         for entry in self._entries(path):
             if isinstance(entry, Access):
@@ -184,16 +194,17 @@ class History:
             self.last_us, is_up = at_us, True
             if isinstance(entry, Executed | Installed):
                 self.height = entry.sequence
-                if entry.replayed and entry.sequence > previous_height and not self._lost:
+                if entry.replayed and entry.sequence > previous_height and not self._lost_blocks:
                     self.unrecorded[path] = range(previous_height + 1, entry.sequence + 1)
             if isinstance(entry, Record):
                 yield replace(entry, at_us=at_us)
         self.traffic += traffic
         if is_up:
+            # Add the blocks lost from this journal's end, as the next start or the disk shows them.
             if following is not None and following in self.unrecorded:
-                yield from self._restored(self.unrecorded[following])
+                yield from self._rebuilt_executions(self.unrecorded[following])
             elif following is None and self.snapshot is None:
-                yield from self._restored(range(self.height + 1, self._stored_height + 1))
+                yield from self._rebuilt_executions(range(self.height + 1, self._stored_height + 1))
             yield NodeChanged(self.last_us, self.node, "down")
 
     def _entries(self, path: Path) -> Iterator[Entry]:

@@ -56,9 +56,9 @@ def adopt_next(folder: Folder) -> None:
 def renew(folder: Folder) -> tuple[bytes, bool]:
     """Adds a new node key; returns (its public key, whether the validator's vote log was lost).
 
-    If the log was lost, the old keys could contradict their earlier votes (rule 25 of the PBFT
-    specification). They are then set aside with the old data, and empty data files are created.
-    Raises ``Unusable`` and ``OSError``."""
+    The vote log records what the validator has signed. Without it, the validator could contradict
+    its earlier votes, so the old keys must never sign again. They are then renamed, along with the
+    old data, and empty data files are created. Raises ``Unusable`` and ``OSError``."""
     key, file = Ed25519PrivateKey.generate(), folder.path / NODE_KEY
     with folder.locked(folder.id) as journal:
         disk = folder.path / DATA / folder.id

@@ -46,9 +46,11 @@ def health_problems(service: Monitored) -> list[str]:
     node = service.validator
     committee = node.committee
     reached = sum(id_ == node.id or id_ in service.endpoint.connected for id_ in committee.ids)
-    # The gate, which admits connections, may know a later validator set than the node has executed.
+    # ``committee`` is the validator set at the node's own height. The gate, which admits
+    # connections, may have learned of a newer set from peers.
     newest, own_keys = service.gate.committee, service.role.signers
-    # A removed node may keep up to f connections, to members that lag in an earlier epoch.
+    # Members refuse connections from a removed node. Up to f of them may lag and not yet know of
+    # the removal, so f connections don't show that this node is still accepted.
     is_refused = sum(id_ in service.endpoint.connected for id_ in newest.ids) <= newest.f
     if is_refused and node.id not in service.folder.observers:
         if node.id not in newest:
@@ -58,6 +60,7 @@ def health_problems(service: Monitored) -> list[str]:
     # Each possible reason, and whether it applies.
     reasons = {
         f"halted: {node.halted}": bool(node.halted),
+        # This applies to a new node that has yet to join, and not to an observer or a removed node.
         "it is not in the validator set": (
             node.id not in committee
             and (node.id in newest or node.id not in service.gate.member_keys)
@@ -125,6 +128,7 @@ def metrics(service: Monitored) -> str:
 
 
 def _family(name: str, type_: str, meaning: str) -> Iterator[str]:
+    """Yields the two header lines that OpenMetrics requires for each metric."""
     yield f"# TYPE chainsim_{name} {type_}"
     yield f"# HELP chainsim_{name} {meaning}."
 
@@ -160,7 +164,7 @@ class Monitor:
             return HTTPStatus.OK, OPENMETRICS, metrics(self._service)
         if path != b"/health":
             return HTTPStatus.NOT_FOUND, plain, "There are /health and /metrics.\n"
-        place = f"{node.id} at height {node.ledger.height}, block {node.chain.tip_hash[:8].hex()}"
+        where = f"{node.id} at height {node.ledger.height}, block {node.chain.tip_hash[:8].hex()}"
         reached = {node.id, *self._service.endpoint.connected}
         missing = ", ".join(id_ for id_ in node.committee.ids if id_ not in reached)
         warnings = [f"it doesn't reach {missing}"] if missing else []
@@ -175,9 +179,9 @@ class Monitor:
         details = observers + release
         if problems := health_problems(self._service):
             reasons = "; ".join((*problems, *warnings))
-            return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n{details}"
+            return (HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {where}: {reasons}\n{details}")
         return (
             HTTPStatus.OK,
             plain,
-            "\nwarning: ".join((f"ok: {place}", *warnings)) + f"\n{details}",
+            "\nwarning: ".join((f"ok: {where}", *warnings)) + f"\n{details}",
         )

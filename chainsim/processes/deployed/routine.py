@@ -3,10 +3,10 @@
 A *step* is one such transaction, such as opening a business day or paying a coupon. The ledger
 doesn't take these steps by itself, so a party has to submit them.
 
-Each step gets a *reference* (idempotency key), whose result the ledger keeps for good, even a
-refusal. So the reference includes the height at which the step was listed: the same file never
-sends a step twice, and the next listing retries a refused one. The ledger itself refuses any step
-that is already done.
+Each step gets a *reference* (idempotency key). The ledger keeps the first result for a reference
+for good, even if it is a refusal. So the reference includes the height at which the step was
+listed. Sending the same file twice then has no further effect, while a later listing gives a
+refused step a new reference, and thus another chance.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 
 MAX_AHEAD: Final = datetime.timedelta(days=366)
-"""A listing ends at most this long after the business day."""
+"""A listing looks at most this far beyond the ledger's current business day."""
 HISTORICAL: Final = datetime.timedelta(days=31)
-"""If the business day is more than this before the deployment, the ledger's dates are *historical*:
-they aren't expected to follow the real calendar."""
+"""A ledger may re-enact past dates. It is taken to do so if its business day is more than this long
+before the day of deployment. Its steps then aren't compared with today's date."""
 
 
 class Due(msgspec.Struct, frozen=True):
@@ -45,7 +45,8 @@ class Due(msgspec.Struct, frozen=True):
         return step.due < min(self.until, today)
 
     def ready_for(self, party: str) -> list[DueStep]:
-        """Returns the steps that ``party`` can send now, up to the first DAY_OPEN that it can't."""
+        """Returns the steps that ``party`` can send now. The list ends at a DAY_OPEN that the party
+        can't send yet, because the later steps belong to that new day."""
         ready = []
         for step in self.steps:
             if party in step.senders and not step.needs:
@@ -67,7 +68,8 @@ def first_real_day(folder: Folder) -> datetime.date:
 
 
 def calendar_date(folder: Folder, business_day: datetime.date | None) -> datetime.date:
-    """Returns the date that the ledger should have reached: today, or its own historical date."""
+    """Returns the date that the ledger should have reached: today, or the ledger's own business day
+    if it re-enacts past dates."""
     day = business_day or folder.spec.genesis.first_business_day
     return day if day < first_real_day(folder) else local_date()
 
@@ -86,7 +88,7 @@ def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Du
 
 def with_costs(ledger: Ledger, due: Due, party: str | None = None) -> Due:
     """Adds to each coupon and redemption the amount owed and the issuer's shortfall of cash. With
-    ``party``, only the steps that it sends or owes get them."""
+    ``party``, this is done only where that party is the issuer or may send the step."""
     # ``left`` is the cash of each (account, currency) that remains after the earlier steps.
     steps, left = list(due.steps), dict[tuple[str, str], int]()
     ctx = ledger.reader()

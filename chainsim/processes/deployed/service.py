@@ -47,7 +47,8 @@ from nodes.wal import decoded
 RETRY_S: Final = 1.0
 """Delay between attempts to write to a full disk."""
 REREAD_S: Final = 1.0
-"""Interval at which the observers are read from ``peers.toml``."""
+"""Interval for rereading the list of observers (nodes that get blocks, but don't vote) from
+``peers.toml``."""
 _LEVELS: Final = {
     "new-view-entered": logging.INFO,
     "epoch-entered": logging.INFO,
@@ -61,7 +62,8 @@ _LEVELS: Final = {
 
 def role_of(folder: Folder) -> Role:
     """Builds the validator of a deployment folder, with its keys. Raises ``Unusable``."""
-    # A muted validator has stopped voting. If an old release was the cause, the boot may undo that.
+    # A validator is *muted* if it has stopped voting after a miscalculation. If that happened under
+    # release 0.4.0 or earlier, ``Repair`` may correct its disk at boot, and let it vote again.
     is_muted = any(isinstance(record, MutedRecord) for record in checked_records(folder)[0])
     repair = Repair(
         is_muted_by_earlier_release=is_muted and releases.is_muted_by_earlier_release(folder)
@@ -73,12 +75,13 @@ def role_of(folder: Folder) -> Role:
 
 
 class _Notes(msgspec.Struct):
-    """Extra handshake data between validators. A peer that sends it also has a block archive."""
+    """Data that one validator sends another in the handshake of a connection."""
 
     settings: dict[str, str]
     """The sender's settings that should be the same on all validators, by name."""
     vote: bytes
-    """The receiver's latest vote that the sender holds, encoded; empty if there is none."""
+    """The latest vote that the sender has seen from the receiver, encoded; empty if there is none.
+    A receiver whose own vote log lacks this vote knows that the log is outdated."""
 
 
 _NOTES: Final = msgspec.msgpack.Decoder(_Notes)
@@ -93,14 +96,15 @@ class Service(monitoring.Monitored):
         self._settings: Final = shared_settings(folder)
         self.differing = {}
         self.outdated = ""
-        """The evidence that the vote log is outdated. With it, the validator does nothing more."""
+        """Empty, or a sentence on why the vote log is outdated. Once this is set, the validator
+        handles no events and sends no messages, because it could contradict its earlier votes."""
         self._ends: Final = trio.CancelScope()
         """Cancelled to stop the validator without a signal."""
         self.gate.notes_for, self.gate.on_notes = self._notes_for, self._on_notes
         self.counts = Counter()
         self.blocked = 0
         self._followers: Final = Followers(self, self.validator)
-        """Tracks how far the observers, which get blocks but don't vote, have followed."""
+        """Tracks the height that each observer has reached."""
         self.gate.own_followers = self._followers.report
 
     def start(self, nursery: trio.Nursery) -> None:
@@ -109,8 +113,8 @@ class Service(monitoring.Monitored):
         nursery.start_soon(self._reread_observers)
 
     async def _reread_observers(self) -> None:
-        """Applies edits of the observers in ``peers.toml`` without a restart, which would pause a
-        network that has no validator to spare."""
+        """Applies edits of the observers in ``peers.toml`` while the validator runs. A restart
+        would halt the network if its quorum depends on this validator."""
         observers, logged = self.folder.observers, ""
         while True:
             await trio.sleep(REREAD_S)
@@ -161,8 +165,9 @@ class Service(monitoring.Monitored):
             releases.log_repair(self.validator.repair)
 
     def _handle(self, event: Event) -> list[Effect]:
-        """Passes an event to the validator. Raises ``Unusable`` if it can't go on; the event then
-        has no effect, so the files are as after a kill."""
+        """Passes an event to the validator. Raises ``Unusable`` if the validator can't go on.
+        Nothing is then written or sent for the event, as if the process had been killed before
+        it."""
         try:
             return super()._handle(event)
         except UnknownRules as error:
@@ -187,19 +192,21 @@ class Service(monitoring.Monitored):
             )
 
     async def take(self, sender: str, payload: bytes) -> None:
+        """Handles a received payload, which is either a query or a protocol message."""
         if payload.startswith(queries.MARK):
             await queries.respond(self, sender, payload)
         else:
             await super().take(sender, payload)
 
     async def _listen(self, setting: str) -> list[trio.SocketListener]:
+        """Opens TCP listeners at the address in ``setting``, which is "listen" or "metrics"."""
         where = f"{self.folder.path / SETTINGS}: {setting}"
-        place = address(getattr(self.folder.settings, setting), where)
+        listen_at = address(getattr(self.folder.settings, setting), where)
         try:
-            return await trio.open_tcp_listeners(place.port, host=place.host)
+            return await trio.open_tcp_listeners(listen_at.port, host=listen_at.host)
         except OSError as error:
             remedy = "name an address of this machine, and a free port"
-            raise Unusable(f"{where}: can't use {place} ({error.strerror}); {remedy}") from None
+            raise Unusable(f"{where}: can't use {listen_at} ({error.strerror}); {remedy}") from None
 
     def _notes_for(self, peer: NodeId) -> bytes:
         """Returns the handshake data for a peer: ``_Notes`` for a node, and the version of the
@@ -210,13 +217,14 @@ class Service(monitoring.Monitored):
         return encode(_Notes(self._settings, b"" if vote is None else encode(vote)))
 
     def _on_notes(self, peer: NodeId, data: bytes) -> None:
-        """Logs the settings in which a peer differs, and checks the vote that it shows."""
+        """Handles a peer's handshake data. Warns of settings that differ from ours, and stops if
+        the peer has seen a vote of ours that our vote log lacks."""
         notes = decoded(data, _NOTES) if self.gate.has_right(peer) else None
         if notes is None:
             self.archivists.discard(peer)
             self.differing.pop(peer, None)
             return
-        self.archivists.add(peer)
+        self.archivists.add(peer)  # every validator that sends notes also keeps a block archive
         ours, theirs = self._settings, notes.settings
         names = sorted(name for name in ours | theirs if ours.get(name) != theirs.get(name))
         if names != self.differing.get(peer):  # don't repeat the warnings at each reconnection
@@ -234,7 +242,8 @@ class Service(monitoring.Monitored):
         super()._received(sender, message, size)
 
     def _on_evidence(self, evidence: str) -> None:
-        """Stops the validator permanently, given ``evidence`` that its vote log is outdated."""
+        """Stops the validator permanently if ``evidence`` is not empty. It is a sentence that says
+        why the vote log must be outdated, and is saved to a file for later starts."""
         if evidence and not self.outdated:
             self.outdated = evidence
             self._outgoing.clear()

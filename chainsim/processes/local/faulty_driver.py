@@ -1,8 +1,10 @@
 """Runs one node of ``run --real``, and injects the scenario's latencies and faults.
 
 A *driver* connects a node's logic to real sockets, files and timers. This one also consults the
-process's ``Conditions``, which know the active faults. The node's *site* in them has its possibly
-wrong clock, its slowdown and its event handler, which a Byzantine fault can replace.
+process's ``Conditions``, which know the active faults. They have a ``Site`` for each node, which
+holds what a fault can change: the node's clock, its speed and its event handler.
+
+The driver writes its trace to a ``Journal``, which the parent process reads and checks.
 """
 
 from __future__ import annotations
@@ -44,20 +46,22 @@ class FaultyDriver(Driver):
         conditions: Conditions,
         scheduled: Callable[[], None],
     ) -> None:
-        """``scheduled`` is called whenever a new event is scheduled in ``conditions``."""
+        """``scheduled`` is called when this driver has queued an event in ``conditions``."""
         self._site: Final = conditions.sites[role.node.id]
         super().__init__(role, folder, journal, now_us, self._site.timers)
         self._conditions: Final = conditions
         self._scheduled: Final = scheduled
         self._site.node, self._site.handler = role.node, role.node.handle
         self._site.deliver = self.deliver
-        # The parent needs each file's synced length, to cut the file back for a power loss.
+        # Report how much of each file is synced. To imitate a power loss, the parent truncates the
+        # files to these lengths.
         journal.add(Synced(self.id, self._files.flush().superblock.marks))
 
     def boot(self, at_us: int) -> None:
         super().boot(at_us)
         if isinstance(self.node, Client):
-            # Give up the requests that an earlier process signed, but that the disk has lost.
+            # A request may have been signed before the restart, but not have reached the disk. It
+            # will never be sent again, so report it as refused.
             for number in [n for n in self.user.signed_us if n not in self.node.open_numbers]:
                 self._emit(SubmissionRefused(0, number, "disk-lost"))
 
@@ -74,7 +78,7 @@ class FaultyDriver(Driver):
         self._scheduled()
 
     def _claim(self, claim: Claim) -> None:
-        """Traces a statement of the protocol about itself, for the parent's checks."""
+        """Traces a ``Claim``, in which the protocol code reports on its own state to the checks."""
         self._record(Claimed(self.now_us(), self.id, claim))
 
     def _announce(self, now_us: int, message: Message) -> None:
@@ -85,13 +89,14 @@ class FaultyDriver(Driver):
     # Slowdown faults sleep for the extra time that the work should have taken.
 
     async def _step(self, event: Event) -> None:
-        if not self._site.slowed_by:  # reading the CPU time often makes the kernel switch processes
+        # Measure only during a slowdown: reading the CPU time often causes a context switch.
+        if not self._site.slowed_by:
             await super()._step(event)
             return
         began_ns = wall_clock.cpu_ns()
         effects = self._handle(event)
         took_s = (wall_clock.cpu_ns() - began_ns) / 1e9
-        for counter in self._site.slowed_by:
+        for counter in self._site.slowed_by:  # each slowdown fault counts its effects
             counter.add(SLOWED)
         await self._prolong(took_s, lambda: self._site.factor_ppm)
         self._act(effects)
@@ -105,8 +110,8 @@ class FaultyDriver(Driver):
         await self._prolong(took_s, lambda: self._site.fsync_factor_ppm)
 
     async def _prolong(self, took_s: float, factor_ppm: Callable[[], int]) -> None:
-        """Sleeps until work of ``took_s`` has taken the fault's factor (in millionths) times as
-        long. It sleeps in short steps, so that the delay ends when the fault does."""
+        """Sleeps so that work which took ``took_s`` seems slower by ``factor_ppm`` (2,000,000 is
+        twice as slow). The factor is reread every 50 ms, so the delay ends when the fault does."""
         done_s = trio.current_time()
         while (left_s := done_s + took_s * (factor_ppm() / PPM - 1) - trio.current_time()) > 0:
             await trio.sleep(min(left_s, 0.05))
@@ -124,8 +129,9 @@ class FaultyDriver(Driver):
         self._die_at("synced")
 
     def _die_at(self, boundary: str) -> None:
-        """Kills this process if a disk fault is due at this ``boundary`` of a write: before it
-        ("full"), after it ("written") or after its fsync ("synced")."""
+        """Kills this process if a disk fault is due at this point of a write. ``boundary`` is
+        "full" (before the write, as on a full disk), "written" (after it) or "synced" (after
+        fsync)."""
         if not self._conditions.strikes(self._site, boundary):
             return
         if boundary == "written" and self._syncs is None:

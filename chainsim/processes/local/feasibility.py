@@ -1,9 +1,12 @@
-"""Decides which parts of a scenario can run as real processes.
+"""Decides which parts of a scenario ``run --real`` can run as real processes.
 
-These faults need a simulation: ``lost-fsync``, ``stage``, ``priorities``, ``change-view``,
-``diverge``, ``outsider``, and ``mangle`` with ``nth``, ``picks``, ``hold`` or ``hold_until``. So
-does making the current ``primary`` Byzantine during the run. ``chainsim show`` lists such faults.
-Entry nodes (``via``) and standby sites are refused, also by ``deploy``.
+Some faults need the simulator's control over disks, message order or a node's internals. They are
+``lost-fsync``, ``stage``, ``priorities``, ``change-view``, ``diverge``, ``outsider``, and
+``mangle`` with ``nth``, ``picks``, ``hold`` or ``hold_until``. Making the current ``primary``
+Byzantine during the run needs a simulation too. ``chainsim show`` lists such faults.
+
+Real processes, including deployed ones, also can't route clients through entry nodes (``via``), or
+restart a node at a standby site.
 """
 
 from __future__ import annotations
@@ -34,7 +37,8 @@ FAULT_FREE_EVENTS: Final = (
     "committed",
     "checkpoint-stable",
 )
-"""The events that a scenario can still expect (``expect.sometimes``) without its faults."""
+"""The protocol events that occur even without faults. If faults are skipped, ``expect.sometimes``
+(the events that must occur at least once) is reduced to these."""
 
 
 class Impossible(Refused):
@@ -79,7 +83,7 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
 
 def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
     """Returns a note on the scenario's hardware settings that real nodes ignore; empty if none.
-    With ``models_links``, bandwidths still apply and are not listed."""
+    ``models_links`` says that the run simulates its links, so bandwidths do apply."""
     paths = ["cpu.cores"] if scenario.cpu.cores else []
     paths += ["network.downlink"] if scenario.network.downlink else []
     paths += (path for path, _, _ in own_values(scenario))
@@ -91,7 +95,8 @@ def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
 
 def _unsupported_reason(fault: Fault) -> str:
     """Explains why a fault needs a simulation; empty if it works with real processes."""
-    # The leader at time 0 is known before the run, but a later one is not.
+    # The checks must know all Byzantine nodes before the run, but only the leader at time 0 is
+    # known then. ``is_foreseen`` exempts clock errors whose targets and timing are fixed.
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
     if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
         return 'checks must know the Byzantine nodes in advance: name a validator, not "primary"'

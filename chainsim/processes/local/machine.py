@@ -75,10 +75,11 @@ class Machine(SimHost):
         self.disk = RealDisk(folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
         self.orders: Final[dict[int, Order]] = {}
-        """The transactions that the client hasn't signed yet, by ticket (counted from 1)."""
+        """The transactions that this client has yet to sign, by *ticket*: their serial number at
+        this client, counted from 1."""
         self.planned = 0
-        """The number of planned transactions that the child process is sent in advance."""
-        self._offered = 0  # the number of transactions whose time has come
+        """The number of transactions that the child process was given at launch."""
+        self._offered = 0  # the ticket of the last transaction that has become due
 
     # The process
 
@@ -115,6 +116,7 @@ class Machine(SimHost):
         if report.members and report.status.epoch != committee.epoch:
             committee = committee.successor(report.status.epoch, report.members)
         self.node = Remote(self.id, report, committee)
+        # Mirror the child's queues: events that it hasn't handled, and writes that aren't synced.
         self.ingress.waiting = report.events
         self.disk.appended = self.disk.synced + report.writes
 

@@ -1,18 +1,19 @@
 """``run --real``: runs a scenario as processes of this machine, and checks their merged trace.
 
-The operating system schedules the processes, so a run can't be replayed. Its digest only names the
-run folder.
+Each node is a child process. This module, in the parent, polls the children, merges their trace
+records in time order, and feeds them to the same checks as in a simulation. The operating system
+schedules the processes, so a run can't be replayed.
 
 Node files are kept in a temporary folder (under ``TMPDIR``) that is deleted after the run. All
 processes end with the command, even if it is killed. If a process dies unexpectedly or fills its
 disk, the run reports the cause and exits with 70.
 
-In the summary, ``virtual_time_us`` is wall-clock time, and a request's wait for its client's CPU
-(``client-cpu``) includes the client's fsync. A stalled process can make validators replace a
-healthy leader, so the checks tolerate such a view change.
+In the summary, ``virtual_time_us`` is wall-clock time, and the time counted as ``client-cpu``
+includes the client's fsync. A process that the machine stalls can cause a view change without any
+fault, so the checks tolerate that.
 
-A node that the scenario adds during the run starts with the others. It gets no blocks until its
-``admit`` action is due. As in a simulation, it then first follows the chain, and later validates.
+The process of a node that joins during the run starts with all the others, but gets no blocks until
+the scenario admits the node.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ Steps = Generator[None, None, T]
 @contextmanager
 def started(scenario: Scenario, recorder: Recorder) -> Iterator[RealRun]:
     """Launches a scenario's processes, and removes them, their sockets and their files on exit. The
-    scenario must have passed ``possible``. Raises ``ProcessFailed``."""
+    caller has checked that real processes can run the scenario. Raises ``ProcessFailed``."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", ignore_cleanup_errors=True) as folder:
         run = RealRun(scenario, recorder, Path(folder))
         try:
@@ -76,8 +77,7 @@ class RealRun:
         assert isinstance(self.simulation.world, RealWorld)
         self.world: Final = self.simulation.world
         self.world.dispatch.on_access = self.world.access_changes.append
-        # Nodes that join later start with the others, so the checks must not expect them to keep
-        # up.
+        # Nodes that join later already run, but get no blocks. Tell the checks that they may lag.
         self.world.entrants.update(self.simulation.nodes.newcomers.nodes)
         self.simulation.suite.cluster.strangers.update(self.world.entrants)
         self.result: RunResult | None = None
@@ -85,7 +85,8 @@ class RealRun:
         self._baseline_run: RealRun | None = None
         """The run of the same scenario without faults, for comparison, once it has started."""
         self._calm_us = 0
-        """One second after the last fault or boot was pending. The checks must see beyond it."""
+        """The checks give no verdict on an unfinished run before this time. It is kept one second
+        ahead while a fault is still to come, or a node is still booting."""
         self._steps: Final = self._play()
 
     def step(self) -> None:
@@ -126,11 +127,12 @@ class RealRun:
         yield from self._connect()
         yield from self._until(lambda: self.simulation.may_stop() or world.now_us >= duration_us)
         ended: Ending = "settled" if self.simulation.settled() else "duration"
-        closing = None
+        at_end = None
         world.close()
         if not self._interrupted and (ended == "duration" or self._wants_more()):
-            # Measure now, and then run on so that the checks see whether the network recovers.
-            closing = yield from self._read(last=False)
+            # Take the measurements now, and freeze them (``seal``). The run then goes on only for
+            # the checks, which must see whether the network recovers.
+            at_end = yield from self._read(last=False)
             simulation.seal()
             yield from self._until(self._is_decided)
         yield from self._await_checkpoint()
@@ -139,7 +141,7 @@ class RealRun:
         baseline = None if self._interrupted else (yield from self._baseline())
         ended = "interrupted" if self._interrupted else ended
         reference = reference_of(baseline) if baseline else None
-        self.result = simulation.measurement.judge(ended, closing or last, last, reference)
+        self.result = simulation.measurement.judge(ended, at_end or last, last, reference)
 
     def _connect(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()
@@ -153,8 +155,10 @@ class RealRun:
         self.world.begin()
 
     def _await_checkpoint(self) -> Steps[None]:
-        """Lets the votes for the last checkpoint arrive, without which its blocks have no proof."""
+        """Waits briefly for a quorum to sign the last checkpoint, which proves the blocks before
+        it."""
         simulation, world = self.simulation, self.world
+        # The votes of an opaque protocol, such as Raft, can't be read.
         if simulation.context.protocol.opaque or not simulation.settled():
             return
         height, until_us = world.progress().height, world.now_us + CHECKPOINT_WAIT_US
@@ -188,7 +192,8 @@ class RealRun:
         return known_us > self._calm_us and self.simulation.suite.is_decided(known_us)
 
     def _read(self, *, last: bool) -> Steps[Reading]:
-        """Collects the state of all running nodes, and merges their records up to that time."""
+        """Asks all running nodes for their state, and feeds their records up to that time to the
+        checks. ``last`` marks the final reading, after which the processes are stopped."""
         world, processes = self.world, self.world.processes
         asked = world.running()
         for child in asked:
@@ -207,12 +212,15 @@ class RealRun:
             nodes=nodes,
             committee=world.committee(),
             ledgers={
-                i: ledger for r in snapshots for i, ledger in r.ledgers.items() if i in honest
+                i: ledger
+                for state in snapshots
+                for i, ledger in state.ledgers.items()
+                if i in honest
             },
-            clients={id_: pending for r in snapshots for id_, pending in r.clients.items()},
+            clients={id_: pending for state in snapshots for id_, pending in state.clients.items()},
         )
         if last:
-            processes.merge.sources.clear()
+            processes.merge.sources.clear()  # don't wait for more records from any child
         self._record(now_us + 1)
         while processes.merge.until_us <= now_us:
             yield
@@ -221,7 +229,8 @@ class RealRun:
         return Reading(now_us, end, world.messages())
 
     def _baseline(self) -> Steps[RunResult | None]:
-        """Runs the scenario without faults, if its ``expect.beside`` asks for that comparison."""
+        """Runs the scenario again without faults, if it has expectations (``expect.beside``) that
+        compare the two runs."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:
             return None

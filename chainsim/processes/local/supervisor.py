@@ -34,9 +34,9 @@ from scenarios.schema import Scenario
 SILENT_US: Final = 300_000_000
 """A child that reports nothing for this long has failed, however busy the machine is."""
 PAUSE_THRESHOLD_US: Final = 1_000_000
-"""Shorter unplanned pauses aren't recorded, because they are normal on a busy machine. The
-threshold is lowered to half a protocol time-out if that is less, since peers may suspect a node
-that pauses for a whole one."""
+"""Unplanned pauses of a process are recorded from this length on; shorter ones are normal on a busy
+machine. If half a protocol time-out is shorter, that is the threshold instead, because a pause of
+one time-out can already cause a view change."""
 
 
 class Supervisor:
@@ -51,6 +51,8 @@ class Supervisor:
         self._children: Final[dict[NodeId, Child]] = {}
         self._spawned = 0
         self.merge: Final = Merge()
+        """Sorts the records of all children by time. For each running child, ``merge.sources`` has
+        the time up to which it has reported."""
         self.origin_ns: int | None = None
         """The run's time 0 on the monotonic clock; None before the start."""
         self._past = Traffic()
@@ -169,8 +171,9 @@ class Supervisor:
             self._on_entry(entry)
 
     def _record_unplanned_pause(self, child: Child, report: Report) -> None:
-        """Records a pause if a report is later than the child's CPU time explains: the machine
-        slept, or the child got no CPU. The checks treat it like a ``pause`` fault."""
+        """Records a pause if the time since the child's last report is much more than the reporting
+        interval plus its CPU time. Then the machine slept, or the child got no CPU. The checks
+        treat this like a ``pause`` fault."""
         if child.report is None:
             return
         since_us = self.merge.sources[child]

@@ -1,10 +1,11 @@
 """The parent's side of ``run --real``: it applies a scenario to nodes in child processes.
 
-In the simulator, a *world* holds the hosts, the network and the schedule of faults. ``RealWorld``
-keeps that schedule, but follows the real clock, and its hosts (*machines*) stand for real
-processes. It tells the children which fault *windows* (periods in which a fault is active) are
-open, and reads their *journals* (trace files) for results and for events that trigger further
-faults.
+In the simulator, a ``World`` holds the hosts, the network and the schedule of faults. ``RealWorld``
+keeps that schedule, but follows the real clock. Each of its hosts is a ``Machine``, which stands
+for a node in a child process.
+
+The parent tells the children which fault *windows* (periods in which a fault is active) are open.
+It reads their *journals* (trace files) for results, and for events that trigger further faults.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ from scenarios.faults.primitives import Down, Freeze, FullDisk, HostileClient, P
 from scenarios.schema import Scenario
 
 LEAD_NS: Final = 100_000_000
-"""Delay from the start command to time 0."""
+"""The delay between sending the start command and the run's time 0."""
 _PARENT_RECORDS: Final = (
     records.AccessChanged,
     records.Awaited,
@@ -74,7 +75,8 @@ class RealWorld(World):
         _recorder: Recorder,
         protocol: Declaration,
     ) -> None:
-        """Ignores ``_recorder``: the children's records must be merged by time before recording."""
+        """``_recorder`` is unused. The parent's own records go to a private recorder, from which
+        they are merged by time with the children's."""
         super().__init__(settings, Recorder(), protocol)
         self.folder: Final = folder
         self.machines: Final[dict[NodeId, Machine]] = {}
@@ -84,7 +86,8 @@ class RealWorld(World):
         self._triggers: Final[deque[Record]] = deque()
         """Unprocessed records that may trigger faults."""
         self.access_changes: Final[list[records.AccessChanged]] = []
-        """Every change in which new nodes may get blocks. A restarted child needs them all."""
+        """All changes so far to the list of joining nodes that may receive blocks. They are kept
+        because a restarted child must be sent all of them."""
         for kind in _PARENT_RECORDS:
             self.recorder.subscribe(kind, self.processes.merge.add)
 
@@ -93,11 +96,13 @@ class RealWorld(World):
         return machine
 
     def launch(self, setup: Setup) -> None:
-        """Starts the processes, which connect to each other. A client whose transactions depend on
-        no others gets them all in advance, so that it never waits for the parent process."""
+        """Starts the processes, and hands out the planned transactions (``Order``) that can be sent
+        without waiting for others. Their clients then never wait for the parent process."""
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
-        # The parties with a step that waits for other steps, or for its own transactions' results.
+        # Parties that must be fed during the run: one of their steps waits for other steps (it has
+        # a ``place``), or is a verb, whose later transactions depend on the results of earlier
+        # ones.
         dependent = {s.party for s, place in zip(setup.plan, setup.places, strict=True) if place}
         dependent.update(step.party for step in setup.plan if step.verb)
         for step in setup.plan:
@@ -154,6 +159,7 @@ class RealWorld(World):
     # Commands to children
 
     def _open(self, child: Child) -> None:
+        """Tells a child to open its files, with its keys and the requests that it has signed."""
         keys = self.machines[child.nodes[0]].keys
         requests = {id_: self.machines[id_].user.signed_us for id_ in child.nodes}
         child.opened = True
@@ -184,7 +190,8 @@ class RealWorld(World):
         """Describes an open fault window for the children."""
         fault = window.planned.fault
         primary = window.hit(("primary",))[0].id if "primary" in fault.selectors() else ""
-        # Once the scenario's duration is over (``closed``), a pending power cut is called off.
+        # ``struck`` tells the child that a one-off disk fault must not fire (again). That includes
+        # a power cut that is still pending when the scenario's duration is over (``closed``).
         struck = window.struck or (self.closed and any(window.of(PowerCut)))
         return ActiveFault(
             window.order, fault, window.planned.name, window.began_us, primary, struck
@@ -214,7 +221,7 @@ class RealWorld(World):
                 touched.why = entry.why or touched.why
                 for deeds in entry.deeds:
                     touched.nodes[deeds.node].merge(deeds)
-                if is_first:
+                if is_first:  # the fault has just had its first effect
                     self.network.transmission.struck(self.processes.now_us)
 
     def _strike(self, struck: DiskFaultTriggered) -> None:
@@ -224,7 +231,7 @@ class RealWorld(World):
             self.faults.processes.fills(now_us, machine)
         else:
             self.faults.processes.reaches(now_us, machine, struck.boundary)
-        if machine.up:  # the fault ended in the same moment
+        if machine.up:  # the fault has ended meanwhile, but the process is dead, so restart it
             machine.kill(now_us, "written")
             machine.boot(now_us)
 
@@ -238,7 +245,7 @@ class RealWorld(World):
                 faults.happened(now_us, record.event, host, record.view, record.sequence)
             case records.Executed(block=block, replayed=False) if block is not None:
                 faults.orders.executed(block)
-                self.dispatch.on_executed(record)  # the merged trace has it only later
+                self.dispatch.on_executed(record)  # at once, without waiting for the merged trace
                 for event in ("executed", "height"):
                     faults.happened(now_us, event, host, block.certificate.view, record.sequence)
             case records.Submitted() | records.Final() | records.Refused():

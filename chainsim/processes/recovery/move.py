@@ -73,11 +73,12 @@ def new_member(name: str, out: Path, place: str) -> Member:
 
 
 def apply(definition: Definition, path: Path) -> list[str]:
-    """Moves the folder at ``path`` to the successor, and returns what became of its unfinished
-    requests. Raises ``Unusable`` and ``OSError``."""
-    genesis, last = definition.genesis, definition.genesis.predecessor
+    """Moves the folder at ``path`` to the successor network that ``definition`` describes. Returns
+    messages for the operator, such as the outcome of each unfinished request. Raises ``Unusable``
+    and ``OSError``."""
+    genesis, prior = definition.genesis, definition.genesis.predecessor
     replies = StateTree().update(definition.replies)
-    if not last or genesis.hash.hex() != definition.chain or replies.root != last.reply_root:
+    if not prior or genesis.hash.hex() != definition.chain or replies.root != prior.reply_root:
         raise Unusable("the successor network's definition was changed: copy it again")
     if not is_folder(path) and (path / MEMBER).is_file():  # made by ``new_member``: only keys
         member = read(path / MEMBER, Member)
@@ -87,12 +88,13 @@ def apply(definition: Definition, path: Path) -> list[str]:
             f"The references of {member.id} were lost with its folder, because this network began "
             "under version 1 of the rules. Don't repeat an earlier call: it would pay again."
         )
-        # From version 2 of its rules on, the ledger itself stores references (idempotency keys).
+        # A *reference* is an idempotency key. Under version 1 of the ledger's rules, only the lost
+        # folder stored them. Later versions (``envelope_fields``) keep them on the ledger.
         return [] if genesis.rules.envelope_fields else [warning]
     folder = Folder(path)
     if folder.spec.genesis.hash == genesis.hash:
         return [f"{path} already belongs to the successor network."]
-    if folder.spec.genesis.hash != last.chain:
+    if folder.spec.genesis.hash != prior.chain:
         problem = f"{path} belongs neither to the successor network nor to its predecessor"
         raise Unusable(problem + later_release_of(folder))
     has_node = (path / NODE_KEY).exists()
@@ -103,25 +105,26 @@ def apply(definition: Definition, path: Path) -> list[str]:
         [signer.public_key for signer in folder.signers(NODE_KEY)] if has_node else [],
     )
     with stopped(folder):
-        kept = folder.retirement.with_suffix("")  # the subfolder retired-CHAIN for the old files
-        if not kept.exists():
+        retired = folder.retirement.with_suffix("")  # the subfolder for the old chain's files
+        if not retired.exists():
             _check_blocks(definition, folder)
         retire(folder, definition)
         answers = settle(folder, definition, replies)
-        kept.mkdir(exist_ok=True)
+        retired.mkdir(exist_ok=True)
         for name in (SETTINGS, PEERS, SCENARIO, GENESIS, folder.retirement.name):
-            if not (kept / name).exists():
-                replace_file(kept / name, (path / name).read_bytes())
+            if not (retired / name).exists():
+                replace_file(retired / name, (path / name).read_bytes())
         for old in [match for pattern in _CHAIN_FILES for match in path.glob(pattern)]:
-            if not (kept / old.name).exists():
-                old.rename(kept / old.name)
-        sync_path(kept)
+            if not (retired / old.name).exists():
+                old.rename(retired / old.name)
+        sync_path(retired)
         install(definition, path, folder.id)
     return answers
 
 
 def _check_keys(definition: Definition, id_: str, party: list[bytes], node: list[bytes]) -> None:
-    """Raises ``Unusable`` unless the successor's keys for ``id_`` are among those given."""
+    """Raises ``Unusable`` unless the successor has registered keys for ``id_`` that this folder
+    holds. ``party`` and ``node`` are the public keys of the institution and of its validator."""
     registered = {entry.id: entry.public_key for entry in definition.genesis.parties}
     peer = definition.peers.get(id_)
     if registered.get(id_) not in party or (peer is not None and peer.key not in node):
@@ -135,6 +138,7 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
     """Rejects a successor definition that contradicts or omits blocks stored in ``folder``."""
     last = definition.genesis.predecessor
     assert last
+    # Find the highest block that this folder alone can prove.
     proven = Salvage(folder.spec, {folder.id: image_of(folder)})
     if proven.chain.height > last.height or (
         proven.chain.height == last.height and proven.predecessor != last

@@ -5,7 +5,7 @@ table with a row for each setting, figure, check and so on, and a column for eac
 depend on the machine (wall time, folder) are ignored.
 
 The traces of two runs of the same scenario are also compared, up to their first difference. Only
-*milestones* count: the trace records that a run's digest covers.
+*milestones* count: records of progress, such as an executed block, but not of single messages.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ RELEASED_LABELS: Final = {
 }
 """Figure name -> its label in earlier releases, which ``--json`` keeps for existing programs."""
 MONEY: Final = "money"
-"""The section with the totals of the table of settlements."""
+"""The name of the section that totals the settlements by asset and outcome."""
 
 
 class ComparedRow(msgspec.Struct, frozen=True):
@@ -65,12 +65,12 @@ class ComparedRow(msgspec.Struct, frozen=True):
     readable: tuple[str, ...] = ()
     """The values with separators and units, if ``values`` are raw fields for ``--json``."""
     topic: str = ""
-    """The id of what is compared, where outputs select by it: the name of a figure, or a field of
-    the summary."""
+    """A stable id by which outputs can pick this row: a figure's name, or a field of the
+    summary."""
     is_in_all: bool = True
     """False for a figure that some run lacks."""
     released_name: str = ""
-    """The row's name in earlier releases, if it differs. Programs find it so in ``--json``."""
+    """The row's name in earlier releases, if it differs. ``--json`` keeps using that name."""
 
     @property
     def shown(self) -> tuple[str, ...]:
@@ -84,7 +84,7 @@ class ComparedRow(msgspec.Struct, frozen=True):
 
     @property
     def itemises_money(self) -> bool:
-        """Whether the row is a detail of what the section ``MONEY`` sums up."""
+        """Whether the row is about single payments, whose totals are in the section ``MONEY``."""
         is_detail = self.name.startswith(("obligations.", "value_date."))
         return self.section == "settlement" and is_detail
 
@@ -104,12 +104,12 @@ class Comparison(msgspec.Struct, frozen=True):
     runs: tuple[str, ...]
     rows: tuple[ComparedRow, ...]
     partings: tuple[Divergence, ...]
-    """For each later run of the first run's scenario, where its trace departs from the first."""
+    """The result of comparing the first run's trace with that of each other run of its scenario."""
     words: str = ""
     """Plain-language summary; empty for equal runs in which no money failed or was late."""
     title: str = ""
     effect: Effect | None = None
-    """Set if the second of two runs repeats the first with other settings."""
+    """The effect of changed settings; set if there are two runs that differ in such settings."""
 
     @property
     def differing(self) -> tuple[ComparedRow, ...]:
@@ -126,10 +126,11 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
     documents = aligned([_scenario(folder) for folder in folders])
+    # For each run's scenario: its fields as raw texts (``stated``), and as texts for people.
     stated = [dict(_flat(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
-    exact = map(compared_amounts.settings, (run.units for run in wordings), stated)
-    settings = _rows("scenario", stated, list(exact))
+    shown = map(compared_amounts.settings, (run.units for run in wordings), stated)
+    settings = _rows("scenario", stated, list(shown))
     rows = [*_money(summaries), *_figures(summaries)]
     for section, values_of in SECTIONS.items():
         readable = [READABLE[section](run) for run in summaries] if section in READABLE else []
@@ -192,6 +193,7 @@ def _rows(
 
 
 def _identity(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    """Yields the rows that identify each run and say how it ended."""
     fields = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
     for field in fields:
         values = tuple(str(getattr(summary, field)) for summary in summaries)
@@ -199,7 +201,8 @@ def _identity(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
 
 
 def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
-    """Returns the checks that some run's version of chainsim lacks, and that fail in no run."""
+    """Returns the names of the checks that only some of the runs have, and that never fail. Between
+    runs of different chainsim versions, these don't count as a difference."""
     lines = [line for summary in summaries for line in summary.checks]
     runs = Counter(line.name for line in lines)
     failed = {line.name for line in lines if not line.ok}
@@ -224,7 +227,7 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
             elif column == "failed" and any(money.blocked for money in runs):
                 label = "failed or blocked"
             yield ComparedRow(MONEY, f"{asset} {label}", texts, released_name=released)
-    # A figure that an earlier release didn't record is no difference between the runs.
+    # Compare mean delays only if all runs have them; early releases didn't record them.
     if all(money.total_harm for money in runs):
         delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(runs)]
         yield from _rows(MONEY, delays, [])
@@ -246,7 +249,8 @@ def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
 
 
 def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
-    """Flattens ``summary.settlement``, without the fields on the same run without faults."""
+    """Flattens ``summary.settlement``, except for its ``baseline`` fields, which describe the
+    companion run without faults."""
     document = msgspec.to_builtins(summary.settlement)
     if is_readable:
         document = compared_amounts.settlement(
@@ -257,6 +261,8 @@ def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, 
 
 
 def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    """Yields a row for each measurement, such as uptime, and then for the stages of finality, the
+    result codes and the message types."""
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
         figures = [by_name.get(name) for by_name in measured]
@@ -284,7 +290,7 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
 def _numbers(
     label: str, runs: Sequence[dict[str, int]], show: Callable[[int], str]
 ) -> Iterator[ComparedRow]:
-    """A row of figures for each name that any run has."""
+    """Yields a row, named "``label`` key", for each key in any of the runs' mappings."""
     for name in _keys(runs):
         values = [run.get(name) for run in runs]
         shown = tuple(ABSENT if value is None else show(value) for value in values)

@@ -46,9 +46,12 @@ MARKERS: Final = {
     "no answer: at least this long": ("triangle", style.INK),
 }
 
+"""Legend label -> the (shape, colour) of a request's dot in the chart of waits."""
+
 
 def waits(observed: Observed) -> Any:
-    """Plots each request's wait at its due time, in front of the faults and service states."""
+    """Plots a dot for each request: when it was planned (x), and how long it waited for a result
+    (y). Faults, impaired service and the market's closed hours are shaded behind the dots."""
     requests, summary = observed.requests, observed.summary
     rows = sorted(requests.rows, key=requests.wait_us)
     longest_us = max(1000, requests.wait_us(rows[-1]) if rows else 0)
@@ -79,6 +82,7 @@ def waits(observed: Observed) -> Any:
         ]
         drawn.x_range.start = 0.9 * seconds(min([edges[1] if edges[2:] else 0, *starts_us]))
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
+    # Zoom in on the impaired periods, the faults (a box's left and right) and the slowest request.
     if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:
         times += [time for box in faults for time in box[1:3]]
         _focus(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
@@ -129,7 +133,8 @@ def heights(observed: Observed) -> Any:
 
 
 def _steps(points: list[tuple[int, int]], end_us: int) -> tuple[list[float], list[int]]:
-    """Thins (time, height) points, and extends them to ``end_us``; returns seconds and heights."""
+    """Downsamples (time, height) points to about ``MAX_POINTS``, and extends the last height to
+    ``end_us``. Returns the times in seconds, and the heights."""
     every = -(-len(points) // MAX_POINTS)
     kept = [*points[::every], *points[-1:]]
     times = [seconds(at_us) for at_us, _ in kept]
@@ -230,7 +235,8 @@ def finality(observed: Observed) -> Any:
 
 
 def throughput(observed: Observed) -> Any:
-    """Plots offered, sent and final requests per second, or per hour if they are rare."""
+    """Plots how many requests were offered (due to be sent), were sent and became final, per
+    second, or per hour if requests are rare."""
     work, rows = observed.workload, observed.requests.rows
     is_rare = 10 * len(rows) < seconds(observed.summary.virtual_time_us)  # under 1 in 10 s
     unit, unit_s = ("hour", 3600) if is_rare else ("second", 1)

@@ -32,16 +32,18 @@ KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "f
 """The figures that may appear on the report's first screen, most important first."""
 MAX_KEY_FIGURES: Final = 4
 MAX_DAYS: Final = 2
-"""The number of days with outages, worst first, whose uptime is among the key figures."""
+"""The maximum number of days whose uptime is a key figure. The days with the worst are chosen."""
 
 PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
-"""Figures that cover only some kinds of settlement. The table of settlements takes their place."""
+"""Figures that cover only some kinds of settlement. They are hidden if the report has the full
+table of settlements, which runs saved by old releases lack."""
 
 MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
 
 MAX_LOG_ROWS: Final = 10
-"""Limit on the unsettled, and on the delayed, rows shown of a payment log that the run replayed."""
+"""If the run replayed a log of payments: the maximum number of unsettled payments that are listed,
+and likewise of delayed ones."""
 
 BURST_US: Final = 150_000
 """Equal events at several nodes within this time share one row."""
@@ -97,7 +99,8 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
 
 
 def market(summary: RunSummary) -> list[Number]:
-    """The market figures that ``figures`` leaves out, each titled with its definition."""
+    """Returns the figures on the bond market that ``figures`` leaves out. The label of each is its
+    definition in plain words."""
     return [
         _figure(figure.metric.plain_meaning, figure)
         for figure in summary.measured.values()
@@ -116,7 +119,7 @@ def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
     for kind in Strokes(observed.protocol).ordered(observed.summary.messages.by_type):
         count = observed.summary.messages.by_type[kind]
         sent = Number(kind, f"{count:,}", count, f"messages.by_type.{kind}")
-        lost = [f"{cause} {n:,}" for (of, cause), n in sorted(work.lost.items()) if of == kind]
+        lost = [f"{cause} {n:,}" for (key, cause), n in sorted(work.lost.items()) if key == kind]
         rows.append((sent, work.sent_bytes[kind], ", ".join(lost)))
     return rows
 
@@ -155,8 +158,9 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
 
 
 def figure_names(auction: Auction) -> dict[str, str]:
-    """Returns the column heading for each figure of an auction's bids. Keys such as
-    ``realised_pkr_m`` name Pakistani rupees in any auction, so the real currency is put in."""
+    """Returns the column heading for each figure of an auction's bids. The keys, such as
+    ``realised_pkr_m``, always say "pkr_m" (millions of Pakistani rupees), whatever the auction's
+    currency is. The headings name the actual one."""
     keys = (key for row in auction.rows for key in row.figures)
     unit = f"{auction.currency} m".lstrip()
     return {key: key.replace("_pkr_m", f" {unit}").replace("_", " ") for key in keys}

@@ -1,8 +1,9 @@
 """Reads report data from a run's stored trace, when the run can't be replayed to its end.
 
-A trace has *milestones*, the records that the run's digest covers. They give views, heights,
-faults, requests and signatures. It has single messages only if the user asked for them. Without
-messages, the report's diagram draws *marks*: a dot for each message that a node signed.
+The HTML report normally gets its details by replaying the run. The stored trace has less: only the
+*milestones*, which are records of views, heights, faults, requests and signatures. It has single
+messages only if the user asked for them. Without messages, the report's diagram draws *marks*: a
+dot for each message that a node signed.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from chainsim.trace.records import FaultChanged, MessageMoved, Signed
 MAX_MARKS: Final = 20_000
 """Limit on the signatures drawn in the diagram, apart from those that follow a fault."""
 MARKS_AFTER_FAULT: Final = 1_000
-"""The number of signatures that are all drawn after a fault begins or ends."""
+"""This many signatures after each start or end of a fault are drawn without sampling."""
 
 
 def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:

@@ -61,8 +61,9 @@ class Workload:
             self.lost[record.type, record.cause] += 1
 
     def on_repeated(self, repeated: trace.Repeated) -> None:
-        """Counts the messages and CPU tasks of idle time that the simulation skipped, spread evenly
-        over that time. ``repeated.records`` would have occurred ``repeated.times`` times in it."""
+        """Counts the activity in an idle period that the simulator skipped. ``repeated.records`` is
+        one cycle of that activity, which would have occurred ``repeated.times`` times. The totals
+        are spread evenly over the period."""
         times = repeated.times
         sent: Counter[str] = Counter()
         busy_us: Counter[str] = Counter()
@@ -89,7 +90,8 @@ class Workload:
         bins[last] += total - done
 
     def on_signed(self, record: trace.Signed) -> None:
-        """Counts a signature as one message, for recordings without messages."""
+        """Counts a signature as one sent message. This is the estimate for a trace that has no
+        records of messages."""
         self.sent[record.type][self._bin(record.at_us)] += 1
 
     def on_work(self, record: Worked) -> None:

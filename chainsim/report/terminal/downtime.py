@@ -27,9 +27,10 @@ from scenarios.values.units import HOUR_US
 MIN_SHARE: Final = 0.005
 """Causes with a smaller share of the time without a quorum are not listed."""
 MIN_LISTED: Final = 3
-"""The first causes are listed however small they are, while the rest is at least ``MIN_SHARE``."""
+"""This many of the largest causes are listed even if they are below ``MIN_SHARE``, unless all the
+time that is still unexplained is below it too."""
 MAX_RATES: Final = 6
-"""Limit on the listed pairs of MTBF and MTTR, and on the listed sets of entry nodes."""
+"""The maximum number of lines in the list of MTBF and MTTR values, and in that of entry nodes."""
 
 
 def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
@@ -60,11 +61,11 @@ def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
 def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
     """Renders the failure and repair times and other assumptions behind downtime estimates."""
     reports = list(reports)
-    alike: dict[tuple[str, int, int], list[str]] = {}
+    by_rates: dict[tuple[str, int, int], list[str]] = {}
     for unit in reports[-1].units:
-        alike.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
+        by_rates.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
     lines = []
-    for (kind, mtbf_us, mttr_us), ids in alike.items():
+    for (kind, mtbf_us, mttr_us), ids in by_rates.items():
         which = f"{kind} {listed(ids, 1)}"
         lines.append(f"{which}: MTBF {length(mtbf_us / HOUR_US)}, MTTR {length(mttr_us / HOUR_US)}")
     lines = capped(lines, MAX_RATES, "and {:,} more pairs of times; --json lists them")
@@ -83,22 +84,26 @@ def _quorum_rows(quorum: NoQuorum) -> Iterator[tuple[str, str, str]]:
         mean = length(hours / quorum.outages_per_year)
         detail += f"; {number(quorum.outages_per_year)} outages a year, of {mean} on average"
     yield "  no quorum", length(hours), detail
-    rest = hours
+    unlisted = hours
     for rank, source in enumerate(quorum.contributors):
         source_hours = source.hours_per_year
-        if (rest if rank < MIN_LISTED else source_hours) >= MIN_SHARE * hours > 0:
-            rest -= source_hours
+        if (unlisted if rank < MIN_LISTED else source_hours) >= MIN_SHARE * hours > 0:
+            unlisted -= source_hours
             yield _share(source_hours, hours), length(source_hours), cause(source)
-    if rest >= MIN_SHARE * hours > 0:
-        yield _share(rest, hours), length(rest), "other combinations"
+    if unlisted >= MIN_SHARE * hours > 0:
+        yield _share(unlisted, hours), length(unlisted), "other combinations"
 
 
 def _share(part: float, whole: float) -> str:
+    """Formats ``part`` as an indented percentage of ``whole``, for the label of a row."""
     percent = "<1" if part < MIN_SHARE * whole else f"{min(100, 100 * part / whole):.0f}"
     return f"    {percent:>3} %"
 
 
 def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str, str, str]]:
+    """Yields a row for the total failover time, and one for each number of leaders that fail in a
+    row. If the leader rotates, a last row has the time in which a dead validator's turns slow the
+    network."""
     hours, problem = downtime.failover_hours_per_year, downtime.failover_problem
     if hours is None:
         yield "  failover", "unknown", problem
@@ -127,8 +132,8 @@ def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str,
 
 
 def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, str]]:
-    """Yields a row for each set of entry nodes, with the time in which all of them are down. Entry
-    nodes are those through which a party sends its transactions."""
+    """Yields a row for each set of entry nodes (the nodes through which a party sends its
+    transactions), with the time per year in which all nodes of the set are down."""
     label = "entry nodes down"
     for entry in entries[:MAX_RATES]:
         who = names(entry.parties) or "parties with clients.via"

@@ -3,7 +3,7 @@
 The timeline has a *lane* for the network's service, and one for each fault. A lane is a name, a
 *strip* with one character (*cell*) per slice of time, and a *remark* on what happened and when::
 
-    service  ======XXXX======  (remark)
+    service  ======XXXX======  what happened, when
 
 Faults that don't fit into ``MAX_LINES`` share the lane ``others``.
 """
@@ -41,15 +41,15 @@ MARKS: Final = {
 def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) -> Iterator[Text]:
     """Yields the line of the time axis, and then the lines of each lane."""
     indent = max(cell_len(lane.name) for lane in (timeline.service, *timeline.faults)) + 4
-    # An axis that is wider than its strips would put their marks under the wrong times.
+    # The strips must be at least as wide as the axis's two labels, or the times would not line up.
     min_cells = max(MIN_CELLS, len(" ".join(timeline.short_ends)))
-    room = max(console.width - indent - min_cells - 2, MIN_CELLS)  # the widest remark
-    # These lanes are always shown: the service, and nodes' moves to their standby sites.
+    remark_width = max(console.width - indent - min_cells - 2, MIN_CELLS)
+    # Always show the service's lane, and the lanes of nodes that restarted at a standby site.
     fixed = (timeline.service, *timeline.standbys)
-    free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in fixed)
-    count = shown_rows([len(_remark(lane, room)) for lane in timeline.faults], free_lines)
-    lanes = timeline.lanes(count, room)
-    remarks = [_remark(lane, room) for lane in lanes]
+    free_lines = MAX_LINES - sum(len(_remark(lane, remark_width)) for lane in fixed)
+    count = shown_rows([len(_remark(lane, remark_width)) for lane in timeline.faults], free_lines)
+    lanes = timeline.lanes(count, remark_width)
+    remarks = [_remark(lane, remark_width) for lane in lanes]
     longest = max(cell_len(line) for lines in remarks for line in lines)
     cells = max(min_cells, console.width - indent - longest - 2)
 
@@ -57,19 +57,20 @@ def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) ->
     if len(f"{start} {end}") > cells:
         start, end = timeline.short_ends
     yield Text(f"{'':{indent}}{start}{end.rjust(cells - len(start))}", "dim")
-    for lane, (first, *further) in zip(lanes, remarks, strict=True):
+    for lane, (first, *other_lines) in zip(lanes, remarks, strict=True):
         line = Text.assemble((f"  {lane.name}", "dim"))
         line.pad_right(indent - line.cell_len)
         for state in timeline.states(summary, lane, cells):
             symbol, plain, style = MARKS[state]
             line.append(plain if console.options.ascii_only else symbol, style)
         yield line.append(f"  {first}")
-        for rest in further:
+        for rest in other_lines:
             yield Text(" " * (indent + cells + 2) + rest)
 
 
 def _remark(lane: Lane, width: int) -> list[str]:
-    """Wraps a lane's remark to ``width``. The times start a new line if they don't fit the last."""
+    """Wraps a lane's remark ("what, when") to ``width``. The "when" part starts a new line unless
+    all of it fits after the "what" part."""
     if not lane.when:
         return wrap(lane.what, width, break_on_hyphens=False)
     lines = wrap(f"{lane.what},", width, break_on_hyphens=False)

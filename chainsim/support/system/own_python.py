@@ -24,11 +24,10 @@ _SPAWNING: Final = threading.Lock()
 
 
 def import_path() -> list[str]:
-    """Return the module search path for a child: ``sys.path`` and the folder that contains
-    chainsim.
+    """Return a child's module search path: ``sys.path``, and the folder that contains chainsim.
 
-    A folder that would hide an already loaded module is moved to the end. For example, pytest may
-    have put a folder first after the module was imported.
+    The child must load the same files as this process did. But pytest, for example, may since have
+    put a folder first that has its own ``token.py``. Such folders are moved to the end.
     """
     folders = list(dict.fromkeys([*map(str, sys.path), _ROOT]))
     hiding: list[str] = []
@@ -43,8 +42,8 @@ def import_path() -> list[str]:
 
 
 def _hides_module(folder: Path, others: set[Path]) -> bool:
-    """Whether an entry of ``folder`` is named like a module that was loaded from a different folder
-    among ``others``."""
+    """Whether ``folder`` has a file or package that would shadow a module which this process has
+    loaded from one of the folders ``others``."""
     for entry in folder.iterdir():
         module = sys.modules.get(entry.name.removesuffix(".py"))
         if file := getattr(module, "__file__", None):
@@ -58,7 +57,6 @@ def _hides_module(folder: Path, others: set[Path]) -> bool:
 def environment() -> dict[str, str]:
     """The environment variables of a child that starts with ``PYTHON``."""
     variables = dict(os.environ)
-    # The child needs PYTHONPATH, so it can't be started with -E or -I like this process.
     # This process ignores the PYTHON* variables (-E or -I). The child can't get those options,
     # since it needs PYTHONPATH, so the variables are removed instead.
     if sys.flags.ignore_environment:

@@ -43,7 +43,7 @@ class Labels:
         # This workload never runs. It only lists the accounts that can make transfers.
         self._accounts: Final = Transfers(rate=1, stop=1).accounts(genesis)
         self.sent: Final[dict[Ticket, tuple[str, Order]]] = {}
-        """The label and the order of each submitted request, by ticket (its local identifier)."""
+        """The label and the order of each submitted request, by its ticket: (client, number)."""
         self._count = 0
 
     def orders(self, what: Iterable[str | Order], client: str) -> list[tuple[str, Order]]:
@@ -88,16 +88,16 @@ class Labels:
         request that the test didn't submit, such as a workload's, is called ``party#number``."""
         simulation = self._stepper.simulation
         row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
-        # A request that was signed after the scenario's end has no row in the log of requests, so
-        # its bytes are compared with those of all orders.
+        # The row tells which ticket the request had. A request that was signed after the scenario's
+        # end has no row, so then try all tickets.
         for ticket in self.sent if row is None else [(row.client, row.ticket)]:
             if ticket in self.sent and self.sent[ticket][1].transaction.encode() == operation:
                 return self.sent[ticket][0]
         return f"{party}#{number}"
 
     def of_sent(self, party: str, number: int) -> str:
-        """Return the label of ``party``'s request ``number``, even if no validator has executed it.
-        A client can accept a forged result for such a request."""
+        """Like ``name``, for a request that perhaps no validator has executed, so that its bytes
+        are unknown. That happens if the client has accepted a forged result."""
         simulation = self._stepper.simulation
         row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
         if row is not None and (row.client, row.ticket) in self.sent:

@@ -60,7 +60,8 @@ class _Header(NamedTuple):
 
 
 class _Operation(NamedTuple):
-    """The entry for one cluster operation: its target time, new submissions and changed faults."""
+    """The entry for one operation: the time to which the cluster runs, and the test's new
+    inputs."""
 
     until_us: int
     steps: list[tuple[Any, ...]]
@@ -95,10 +96,11 @@ class BlackBox:
         self.test = ""
         """The id of the running test; empty between tests."""
         self._recording: Recording | None = None
-        self._steps = self._verbs = 0  # how many of each are already in the file
+        # The numbers of the recording's steps and verbs that are already in the file.
+        self._steps = self._verbs = 0
         self._faults: tuple[Fault, ...] = ()
         self._end = 0  # the offset of ``STOP``
-        self._known = b"", b""  # the last scenario: its encoding for comparisons, and its pickle
+        self._known = b"", b""  # a cache for ``_pickled``: (comparison key, pickle) of one scenario
 
     def keep(self, recording: Recording, until_us: int) -> None:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
@@ -110,7 +112,8 @@ class BlackBox:
             base = recording.base
             code = kept_runs.code_of(base.consensus.protocol)
             self._write((self.test, base.seed, self._pickled(base), code))
-        faults = recording.faults_with_picks()  # with the messages that the test's filters chose
+        # A fault that filters messages with Python code is saved as a list of those it matched.
+        faults = recording.faults_with_picks()
         changed = faults if faults != self._faults else None
         steps = [astuple(step) for step in recording.steps[self._steps :]]
         verbs = [astuple(verb) for verb in recording.verbs[self._verbs :]]
@@ -127,6 +130,7 @@ class BlackBox:
         return self._known[1]
 
     def _write(self, entry: tuple[Any, ...]) -> None:
+        """Append an entry and a new ``STOP``, and double the file's size as often as needed."""
         data = pickle.dumps(entry, pickle.HIGHEST_PROTOCOL)
         end = self._end + len(data)
         while end >= len(self._memory):
@@ -168,6 +172,7 @@ class BlackBox:
 
 
 _open: BlackBox | None = None
+"""This process's recorder, once a test has begun."""
 
 
 def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> bool:

@@ -5,8 +5,9 @@ a fault has yet to begin. Each check lists such outstanding events as ``Pending`
 module names them in a warning, and suggests the call (``settle`` or ``run_for``) that would let
 the simulation run long enough.
 
-A *limit* is a bound on a measurement, such as one on the time to finality. The simulated world is
-*closed* once it accepts no new requests or faults, as at the end of ``Cluster.run()``.
+A *limit* is an expectation that bounds a measurement, such as the time to finality. The simulated
+world is *closed* once it accepts no new requests or faults, as at the end of ``Cluster.run()``. A
+fault is *endless* if it repeats (``every``) and has no end (``until``).
 """
 
 from __future__ import annotations
@@ -37,6 +38,8 @@ _CLAUSES: Final = {
     Awaited.RESULT: "a request is open at {}",
     Awaited.FAULT: "a fault has yet to begin or end",
 }
+"""The warning's clause for each kind of outstanding event; ``{}`` takes the nodes. A *variant* is a
+user's modification of the protocol, which may hold messages back."""
 _ONLY_SAFETY: Final = 'Or judge only safety with check("safety")'
 _SETTLING_US: Final = 60 * SECOND_US
 """The default time limit of ``settle()``."""
@@ -47,22 +50,22 @@ def warn_if_unfinished(
 ) -> None:
     """Warn if ``check(*names)`` has passed too early to show that the network makes progress.
 
-    Safety can be judged at any moment. But a request whose deadline has not come proves nothing
-    yet, and neither does a limit if no request was made during a fault.
+    There are two warnings: that an event is still outstanding, and that a limit is untested because
+    no request was made during a fault. Safety needs neither, as it can be judged at any moment.
     """
     expect, world = recording.base.expect, simulation.world
     if not _claims_progress(names, expect):
         return
     pending = _pending(result, simulation, recording.faults)
     if world.closed or not (names or expect.liveness == "recovers"):
-        # The checks are final, or liveness isn't expected. Only limits remain, and their
-        # measurements are incomplete only while a request or a fault is outstanding.
+        # Liveness is either judged already or not asked for, so only the limits matter. Their
+        # measurements can still change only while a request or a fault is outstanding.
         pending = [item for item in pending if item.awaited in (Awaited.RESULT, Awaited.FAULT)]
     if pending:
         remedy = _remedy(pending, world, recording)
         text = f"check() passes, but the run is not finished: {_worded(pending)}. {remedy}"
-        # Users turn ``Inconclusive`` into an error. For compatibility, it is therefore given only
-        # for an outstanding fault or request, and other cases get the milder ``Advice``.
+        # Users configure ``Inconclusive`` as an error. So that their passing tests keep passing,
+        # only an outstanding fault or request gets it, and the rest get the milder ``Advice``.
         if world.faults.is_pending() or any(host.has_orders() for host in _clients(world)):
             advise(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
             return
@@ -86,6 +89,8 @@ def _claims_progress(names: Sequence[str], expect: Expect) -> bool:
 
 
 def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault]) -> list[Pending]:
+    """Return the events for which the checks still wait, and one more if a fault is still to
+    come."""
     pending = [item for check in simulation.suite.checks for item in check.pending(result.end)]
     if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
@@ -98,13 +103,14 @@ def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:
     world, schedule = simulation.world, simulation.world.faults
     if world.closed or schedule.standbys.is_waiting(world.now_us, None):
         return schedule.is_pending()
-    # ``schedule.ahead`` counts all coming beginnings and ends. Discount the next beginning of each
-    # endless fault that has begun (``deeds`` has a key for each begun fault), and its next end.
+    # ``schedule.ahead`` counts the scheduled starts and ends of faults. Ignore those that only
+    # repeat an endless fault: its next start, and the end of any period but the first. ``deeds()``
+    # has a key for each fault that has begun, and ``windows`` counts a fault's periods so far.
     begun = {index for index in schedule.deeds() if _is_endless(faults[index])}
     ends = [span for span in schedule.active if span.planned.index in begun and span.ends_us]
     ends = [span for span in ends if span.planned.windows > 1]
-    # The end of a later period does count if it frees a lagging validator, because that validator's
-    # deadline for catching up begins only then.
+    # Don't ignore the end of a period that affects a lagging validator: its deadline for catching
+    # up starts only then.
     laggards = {node for node, _, _ in simulation.suite.cluster.laggards()}
     ends = [span for span in ends if laggards.isdisjoint(host.id for host in span.hosts)]
     return schedule.ahead > len(begun) + len(ends)
@@ -129,7 +135,8 @@ def _worded(pending: Sequence[Pending]) -> str:
 
 
 def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> str:
-    """Return a sentence that names the call after which all of ``pending`` has a verdict."""
+    """Return the warning's advice: the call that lets the run go on until ``pending`` is
+    decided."""
     if world.closed:
         return "Give each fault an end within the duration of run()"
     healing = ", after healing any fault that stops it"
@@ -156,7 +163,7 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
         if not any(ended(other, world.now_us + 1) for other in recording.faults):
             healing = ""  # ``heal()`` would do nothing
         healing += '. If a repeating fault keeps this warning on, give that fault an "until"'
-        # Extend the wait to the middle between two periods of the fault, when it is inactive.
+        # Stop midway between two periods of the repeating fault, so that it is inactive then.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2
         until_calm_us = (calm_us - world.now_us - wait_us) % fault.every

@@ -43,7 +43,8 @@ class _Test:
 
 _test: _Test | None = None
 if "PYTEST_CURRENT_TEST" in os.environ and "chainsim.pytest_plugin" in sys.modules:
-    _test = _Test("")  # the test itself imports the kit, so the plugin could not announce it
+    # The kit was first imported inside a running test, so the plugin has not called ``begin``.
+    _test = _Test("")
 
 
 def begin(test: str) -> None:
@@ -61,7 +62,7 @@ def note(cluster: Used) -> None:
         return
     forget(cluster)
     _test.last = cluster
-    if _is_drawn_example():  # random faults often do nothing, which is no oversight
+    if _is_drawn_example():  # Hypothesis draws many faults without effect, so don't warn of them
         return
     _test.kept.append(cluster)
     if len(_test.kept) > MAX_KEPT:

@@ -1,8 +1,12 @@
 """The methods with which a test advances the virtual time of its simulated ``Cluster``.
 
-Time passes only inside these calls. The simulation emits a *trace* of records, and ``run_until``
-sets a *watch*: a predicate on those records, which the stepper clears when it is met. A *milestone*
-is a record of progress, such as an executed block, as opposed to the record of a message.
+Time passes only inside these calls. The simulation emits a *trace* of records, and
+``self._stepper`` advances it event by event. To wait for something, ``run_until`` gives the stepper
+a *watch*, which is a predicate on records. The stepper sets ``watch`` to None once a record has
+matched.
+
+A *milestone* is any record of progress, such as an executed block, as opposed to the record of a
+message being sent or delivered.
 """
 
 from __future__ import annotations
@@ -49,6 +53,7 @@ class TimeOperations(Readings, ABC):
     cut_short: bool
     """Whether a time-out or an interrupt has stopped the simulation."""
     unmet_limits: dict[ExpectMetric, ExpectationLine]
+    """The bounds on measurements that ``check`` has found violated since time last advanced."""
     failed_invariants: list[str]
     _recording: Recording
     _oversights: Oversights
@@ -146,13 +151,14 @@ class TimeOperations(Readings, ABC):
         if holds():
             return
         stepper = self._stepper
-        recorded = self._standing()  # the validators' heights and views at the last milestone
+        traced = self._standing()  # the validators' heights and views at the last milestone
 
         def holds_between_milestones() -> bool:
-            # A node has a new height or view a little before the trace records it. A test that has
-            # waited for one goes on to read the trace, and expects to find it there. So the
-            # condition is first shown the heights and views of the last milestone.
-            self._shown = recorded
+            # A node reaches a new height or view slightly before the trace records it. If the wait
+            # ended in that gap, the test would not find the event in the trace. So evaluate the
+            # condition twice. First, set ``_shown``, so that the cluster reports the heights and
+            # views of the last milestone.
+            self._shown = traced
             stepper.ledgers_read.clear()
             try:
                 is_met = self._predicates.ends_run(holds)
@@ -160,25 +166,28 @@ class TimeOperations(Readings, ABC):
                 self._shown = None
             if not is_met or self._predicates.has_error:
                 return is_met
-            # It held for the recorded state. It must also hold for the present one.
+            # Second, evaluate it on the present state, if that differs.
             present = self._standing()
-            if present == recorded:
+            if present == traced:
                 return True
-            # A ledger can't show an earlier height. If the condition has read one that is ahead of
-            # the trace, it must wait for the next milestone.
-            if any(present.height(node) != recorded.height(node) for node in stepper.ledgers_read):
+            # ``_shown`` can't turn a ledger back. If the condition has read a ledger that is ahead
+            # of the trace, its answer came too early, so wait for the next milestone.
+            if any(present.height(node) != traced.height(node) for node in stepper.ledgers_read):
                 return False
             return self._predicates.ends_run(holds)
 
         def holds_at_record(record: Record) -> bool:
-            nonlocal recorded
+            """The watch: evaluate the condition when a record is added to the trace."""
+            nonlocal traced
             stepper.now_us = max(stepper.now_us, record.at_us)
             if isinstance(record, MessageMoved):
                 return holds_between_milestones()
-            recorded = self._standing()
+            traced = self._standing()
             return self._predicates.ends_run(holds)
 
         def holds_after_event(now_us: int) -> bool:
+            """Evaluate the condition after each event too, since not every event leaves a
+            record."""
             if stepper.watch is None:  # already met; the rest of the microsecond is being run
                 return False
             stepper.now_us = now_us
@@ -239,7 +248,8 @@ class TimeOperations(Readings, ABC):
         return guarded_run(result)
 
     def _begin_operation(self, name: str) -> None:
-        """Raise if a predicate calls the operation ``name``, and warn if the run is over."""
+        """Raise if the operation ``name`` is called from within a test's condition or invariant,
+        and warn if the run is over."""
         self._predicates.refuse_operation()
         if self.has_ended:
             warn_untested(f"{name} does nothing after run(): use run_for or settle until then")

@@ -1,7 +1,7 @@
-"""Finds the fields of a user's message class whose type hints restrict their values exactly.
+"""Finds the fields of a user's message class that have a literal or a fixed-length tuple as type.
 
-Those are hints such as ``Literal["vote"]`` and ``tuple[int, str]``. A simulated attacker must
-respect them when it forges a message (see ``forging.py``).
+Such hints, like ``Literal["vote"]`` and ``tuple[int, str]``, are called *exact* here. A simulated
+attacker must respect them when it forges a message (see ``forging.py``).
 
 Each annotation is evaluated by itself, because ``typing.get_type_hints`` fails for a whole class if
 one name is local, or is imported only under ``TYPE_CHECKING``.
@@ -18,13 +18,13 @@ from types import UnionType
 from typing import Annotated, Any, Final, ForwardRef, Literal, Union, get_args, get_origin
 
 MAX_ALIASES: Final = 12
-"""The maximum depth of aliases and other wrappers that is followed; one may refer to itself."""
+"""The maximum depth to which type aliases are unwrapped, since an alias may refer to itself."""
 
 
 @cache
 def exact_fields(kind: Any) -> tuple[str, ...]:
-    """Return the fields of the class ``kind`` that may hold a literal or a tuple of fixed
-    length."""
+    """Return the fields of the class ``kind`` whose hint is exact, or is a union with such a
+    hint."""
     is_exact = {}
     for owner in reversed(kind.__mro__):  # a subclass may annotate a field again
         names = _Names(owner)

@@ -32,8 +32,8 @@ from consensus.declaring.lookup import PROTOCOLS, find_protocol, import_named
 from scenarios.support import shell
 
 UNKNOWN: Final = "unknown"
-"""Takes the place of the digest of code that has no file, or whose file has changed since this
-process imported it. Such code never counts as unchanged."""
+"""The digest of code that has no file, or whose file has changed since it was imported. Results
+with this digest are never taken to come from the same code."""
 
 Fingerprint = dict[str, str]
 """The SHA-256 of each file, by its module's name, or by its position in a command ("file 0")."""
@@ -124,9 +124,9 @@ _seen: Final[dict[str, _Seen]] = {}
 def running_digest(protocol: str) -> str:
     """Return a digest of the code that this process runs as ``protocol``; "" if that is built in.
 
-    Python keeps running an imported module after its file has changed, so the digest is then
-    ``UNKNOWN``, with a warning. If the files of a command have changed, its idle process is ended,
-    so that the next run starts the new code.
+    Python keeps running an imported module after its file has changed. In that case, warn and
+    return ``UNKNOWN``. If the protocol is an external command whose files have changed, end the
+    process that is kept for reuse, so that the next run starts the new code.
     """
     fingerprint = fingerprint_of(protocol)
     if not fingerprint:
@@ -157,8 +157,12 @@ def joint_digest(names: Iterable[str]) -> str:
 
 
 def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
-    """Whether this process may still run old code. After a file has changed, both its module and
-    the protocol's module must be reloaded, in the order of their imports."""
+    """Whether this process may still run an old version of the protocol's files.
+
+    ``before`` is the state at the previous check, if any, and ``now`` describes the files on disk.
+    A change has taken effect only if the changed modules and the protocol's own module have all
+    been reloaded, each after the modules that it imports.
+    """
     if before is None:  # a script may have imported the protocol long before its first sweep
         return any(map(is_edited, now))
     changed = [name for name, digest in before.fingerprint.items() if now.get(name) != digest]
@@ -166,12 +170,12 @@ def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
     if not imported:
         return False
     for name in (*imported, protocol.partition(":")[0]):
-        # An unchanged spec means that there was no reload. A module without an earlier spec was
-        # imported later, inside a function, and may be of either version.
+        # The same ``__spec__`` object means that the module wasn't reloaded. If the module was
+        # first imported after the previous check, it is unknown which version was loaded.
         if name not in before.specs or _spec_of(name) is before.specs[name]:
             return True
-    # A module keeps what it has imported from another, so it must be reloaded after that one.
-    # Python moves each module that it has executed to the end of ``sys.modules``.
+    # A reload moves a module to the end of ``sys.modules``. So the modules were reloaded in the
+    # order of their imports only if their relative order there is the same as before.
     order_now = [name for name in list(sys.modules) if name in before.specs and name in now]
     return order_now != [name for name in before.specs if name in order_now]
 
@@ -181,9 +185,9 @@ def _spec_of(name: str) -> object:
 
 
 def program_digest(protocol: str) -> str:
-    """Return the simpler digest that the saved searches of releases up to 0.9.0 contain: that of
-    the protocol's own module, or of the files that its command names; "" for a built-in
-    protocol."""
+    """Return the digest as releases up to 0.9.0 computed it, for comparison with searches that they
+    saved. It covers only the protocol's own module, or the files that its command names. It is ""
+    for a built-in protocol."""
     if protocol in PROTOCOLS:
         return ""
     if (command := command_of(protocol)) is not None:

@@ -1,8 +1,8 @@
 """Encodes the messages and disk records of a user's Python protocol (a ``Node``) as JSON, and
 restores them with their types.
 
-A *document* is an encoded value. In it, the *mark* "@" introduces the name of a type, so a missing
-or wrong annotation changes no value:
+A *document* is an encoded value. It carries its own types, so decoding doesn't rely on the user's
+annotations. The *mark* "@" introduces the name of a type:
 
     Vote(4, b"\\xab", Phase.COMMIT)   {"@": "Vote", "round": 4, "block": "@bytes:ab",
                                       "phase": "@Phase:COMMIT"}
@@ -10,8 +10,9 @@ or wrong annotation changes no value:
     [1, 2]                           {"@list": [1, 2]}, and likewise for sets
     {1: 2}                           {"@dict": [[1, 2]]}, unless all keys are strings
 
-*Signers* are the fields whose node ids stand for signatures. The simulated attacker expects those
-ids directly under the field's key, so there the mark joins the key: ``"signers@set": ["a", "b"]``.
+*Signers* are fields that list node ids in place of signatures. The simulated attacker reads and
+edits such a field as a plain JSON list, so its mark moves to the key: ``"signers@set": ["a",
+"b"]``.
 """
 
 from __future__ import annotations
@@ -52,14 +53,15 @@ class Codec:
         """The class for each name that follows a mark. "" is for strings that begin with "@"."""
         self._names: Final[dict[type, str]] = {}
         self._first_ids: Final[dict[tuple[int, str], Any]] = {}
-        """(log index, digest without classes) -> the first block id that had it, with classes."""
+        """For ``digest``: (log index, text without class names) -> the first block id seen
+        there."""
         self._room = 0
-        """The bytes left for the value that is being translated. A lower bound of each part's size
-        is subtracted before the part is copied, since a small value that refers to the same part
-        many times can expand enormously."""
+        """The bytes that the current value may still take. The size is checked during encoding,
+        because a small value that refers to the same part many times can expand enormously."""
 
     def scratch(self) -> Codec:
-        """Return a codec for experiments. It shares this one's classes, but not its block ids."""
+        """Return a throwaway copy, for look-ahead or display. It shares this codec's classes, but
+        the block ids that it sees don't affect this codec's digests."""
         other = copy.copy(self)
         vars(other)["_first_ids"] = {}
         return other
@@ -70,9 +72,9 @@ class Codec:
         return self._within_limits(place, self._encode, value, place)
 
     def comparable(self, value: Any, place: str) -> Any:
-        """Reduce a block's id, or a value that a node reports to the checks, to strings, numbers
-        and lists that sort as the original does. Objects become ``Typed`` values, which remember
-        their classes. Raises ``Oversized``."""
+        """Convert a value that the checks must compare, such as a block's id, to strings, numbers
+        and lists that sort as the original does. An object becomes a ``Typed``, which keeps its
+        class beside its fields. Raises ``Oversized``."""
         return self._within_limits(place, self._comparable, value)
 
     def digest(self, index: int, block: Any) -> str:
@@ -81,9 +83,9 @@ class Codec:
         self.encode(block, "block")  # refuses other types, whose text might be a memory address
         typed = self.comparable(block, "block")
         digest = _shortened(without_classes(typed))
-        # A named tuple counts as equal to a plain tuple, but not to one of another class. No text
-        # can express both. So a digest includes the classes only if they conflict with those of
-        # the first id that had this content.
+        # ``A(1, 2)`` and ``B(1, 2)`` must each match the plain tuple ``(1, 2)``, but not each
+        # other. So a digest normally omits class names. It adds them only if an earlier id at this
+        # index had the same content and other classes.
         if is_same(self._first_ids.setdefault((index, digest), typed), typed):
             return digest
         return _shortened(typed) if typed != without_classes(typed) else f"{digest} without a class"
@@ -136,7 +138,7 @@ class Codec:
         size = 0
         for key, value in members.items():
             size += len(key) + 3  # with quotes and a colon
-            # Most fields are plain, and a call for each is slow.
+            # Handle numbers and plain strings inline: they are common, and a call for each is slow.
             if type(value) is int:
                 size += value.bit_length() >> 2
                 document[key] = value

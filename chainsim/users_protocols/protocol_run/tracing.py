@@ -1,12 +1,12 @@
-"""Derives a trace from a finished run of a user's consensus protocol without a ledger or clients.
+"""Builds the trace of a finished run that tested a user's consensus protocol on its own.
 
-During such a run, the *kernel* that drives it keeps only a *journal* of events and actions. This
-module converts the journal to the records of a full simulation, so that the timeline, the export to
-Perfetto and the statistics need no code of their own.
+Such a run has no ledger or clients. The ``Kernel`` that drives it keeps only a *journal* of what
+each node received and did. This module converts the journal to the trace records of a full
+simulation, so that the timeline, the exports and the statistics work for both kinds of run.
 
-A *turn* is one event at a node, with the actions that answer it. A *milestone* is a step of
-progress, such as a commit. The decision at index n counts as block n, without hashes. A *twin* (a
-second copy of a Byzantine validator) is a node of its own, such as ``n1'``.
+A *turn* is one event at a node, together with the node's actions in response. A *milestone* is a
+step of progress, such as an election or a commit. The decision at log index n is recorded as block
+n.
 """
 
 from __future__ import annotations
@@ -67,13 +67,15 @@ class _Milestones:
         self._kernel: Final = kernel
         self._recorder: Final = recorder
         self._running: Final[dict[str, NodeRules]] = {}
-        """For each process that is up, the rules that turn its reports into milestones."""
+        """For each running node, the ``NodeRules`` that track its term and height, and that derive
+        milestones from what it reports."""
 
     def of_event(self, turn: Turn) -> None:
+        """Records the boot, crash or timeout that began a turn."""
         node, event = turn.process.name, turn.event
         if isinstance(event, journal.Booted):
-            # The rules only translate here, and must not raise for a breach again. Treating every
-            # node as Byzantine achieves that, because such a node merely falls silent.
+            # ``NodeRules`` raises if an honest node breaks the protocol's contract. The run has
+            # already reported that, so declare every node Byzantine, for which nothing is raised.
             rules = NodeRules(self._kernel.shared, turn.process.id, is_byzantine=True)
             rules.begin(event.boot, self._kernel.program.greeting, lambda _reason: None)
             self._running[node] = rules
@@ -85,6 +87,7 @@ class _Milestones:
             self._recorder.record(TimerExpired(turn.at_us, node, event.timer))
 
     def of_action(self, turn: Turn, action: Message | wire.Effect) -> None:
+        """Records one of a turn's actions: a sent message, a note, or a report of progress."""
         at_us, node = turn.at_us, turn.process.name
         record, rules = self._recorder.record, self._running[node]
         if isinstance(action, Message):
@@ -97,9 +100,8 @@ class _Milestones:
             return
         height = rules.decided
         for fact in rules.report(action):
-            assert isinstance(
-                fact, Milestone
-            )  # for a Byzantine node, the rules return nothing else
+            # For a Byzantine node, the rules return only milestones.
+            assert isinstance(fact, Milestone)
             index, digest = fact.sequence, fact.digest
             record(Reached(at_us, node, fact.event, fact.view, index, digest, fact.cause))
             # A new decision is also an executed block. Its hashes are empty, as there is no ledger.

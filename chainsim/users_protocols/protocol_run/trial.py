@@ -33,7 +33,7 @@ MAX_TRIAL_EVENTS: Final = 200
 """The maximum number of immediate follow-up events (disk syncs, and messages to the node itself)
 after one event. A trial that needs more fails."""
 COPY_EVENTS: Final = 4
-"""The cost of copying a node, as a number of events, for the search's count of its work."""
+"""The search measures its effort in handled events. Copying a node counts as this many."""
 
 
 def image_of(process: Process) -> NodeImage | None:
@@ -55,7 +55,10 @@ def _note_uncopyable(process: Process, *, loads: bool) -> None:
 
 
 class Trial:
-    """One copy of a process, and all that it has done since it was made."""
+    """A copy of one validator, on which events can be tried. The attributes collect its output.
+
+    ``process`` is the real validator in the simulated ``cluster``, and ``image`` its snapshot.
+    """
 
     def __init__(self, cluster: Cluster, process: Process, image: NodeImage) -> None:
         self._cluster: Final = cluster
@@ -71,7 +74,8 @@ class Trial:
         self.writes: Final[list[Write]] = []
         self.decisions: Final[list[wire.Decide | wire.Snapshot]] = []
         self.has_failed = False
-        """Whether a handler has raised, or events kept following. The results are then void."""
+        """Whether a handler has raised, or ``MAX_TRIAL_EVENTS`` was exceeded. The collected output
+        must then be ignored."""
         cluster.trial_events += COPY_EVENTS
 
     def receive(self, message: Message) -> None:
@@ -79,11 +83,12 @@ class Trial:
             self._follow(self._running().receive(self._now_us, message))
 
     def submit(self, token: str) -> None:
+        """Give the copy a client's request, which ``token`` stands for."""
         if not self.has_failed:
             self._follow(self._running().submit(self._now_us, token))
 
     def expire(self, late_us: int) -> None:
-        """Let the first timer expire, at ``late_us`` or later."""
+        """Fire the earliest timer, at its due time or at ``late_us``, whichever is later."""
         if self.has_failed or not self.timers:
             return
         name = min(self.timers, key=self.timers.__getitem__)
@@ -110,6 +115,7 @@ class Trial:
             self.expire(self._now_us)
 
     def _running(self) -> NodeCopy:
+        """Return the copy, and unpickle it from the image on first use."""
         if self._copy is None:
             self._copy = NodeCopy(self._image)
             if not self._copy.resume():
@@ -130,8 +136,8 @@ class Trial:
                 else:
                     self._keep(effect, loopback)
             if self.has_failed:
-                # The timer signal that interrupts an endless handler comes only once, so after a
-                # hang the whole run must end.
+                # An endless handler is interrupted by an alarm signal, which fires only once. A
+                # second hang could not be stopped, so mark the whole run as over.
                 self._cluster.is_spent |= copy.has_hung
                 return
             if syncs:
@@ -144,6 +150,8 @@ class Trial:
         self.has_failed = True
 
     def _keep(self, effect: wire.Effect | Message, loopback: deque[Message]) -> None:
+        """Record one effect. A message that the node sends to itself also goes into
+        ``loopback``."""
         if isinstance(effect, Message):
             effect.sender = self._process.name
             effect.id = self._process.id

@@ -1,9 +1,9 @@
 """Works out who still has to co-sign a transaction, so that the sender learns it before sending.
 
 The ledger's table ``roles.csv`` names the co-signers for each type of transaction and role of
-sender. A *folder*, an institution's directory of keys and settings, has only the genesis and the
-newest validator set. If a requirement depends on more, such as the role of a party that was
-registered later or an upgrade of the rules, it is left to the ledger to check.
+sender. This check works offline, from the sender's *folder* of keys and settings. That has only the
+genesis and the newest validator set. So a requirement that depends on later changes, such as a
+newly registered party or an upgrade of the rules, is not reported here; the ledger still checks it.
 """
 
 from __future__ import annotations
@@ -80,6 +80,8 @@ def _missing_by_role(
     # Without a row for the sender's role, a rule is known only if all rows of this type agree.
     common_rule = rules.pop() if len(rules) == 1 else ""
     rule = row.co_signers if row else common_rule
+    # Under ``joint_admission``, registering some roles takes two of "the three" authorities: the
+    # finance ministry, the central bank and the licensor.
     is_joint = isinstance(body, PartyRegister) and is_admitted_jointly(genesis, body.role)
     if is_joint and RuleSet(genesis.rules_version).joint_admission:
         rule = "another of the three"
@@ -97,8 +99,8 @@ def _missing_by_role(
             others = [id_ for id_ in members if id_ not in (sender, *signed)]
             lacking = quorum_size(len(members)) - (len(members) - len(others))
             return f"{lacking} of {', '.join(others)}" if lacking > 0 else ""
-    # Any other rule names a role, or "the three" authorities: finance ministry, central bank and
-    # licensor. A signer that the genesis doesn't know may have that role, so it is accepted.
+    # Any other rule asks for one signer with a certain role. A signer that isn't in the genesis may
+    # have that role, so give it the benefit of the doubt.
     wanted = set(AUTHORITIES) - {roles.get(sender)} if rule == "another of the three" else {rule}
     if any(id_ not in roles or roles[id_] in wanted for id_ in signed):
         return ""

@@ -43,28 +43,30 @@ def money_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
 
 
 def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    """Yields the phrases of ``money_phrases``, without the prefix that names a fork's branch."""
     concerns, totals = outcome_of(run).concerns, run.money
     is_cut_short = run.ended in ("interrupted", "failed")
     failed = wording.failed(totals, is_cut_short=is_cut_short)
     late = wording.late(totals) if "late" in concerns else ""
     waiting = wording.still_open(totals) if "open" in concerns else ""
-    is_harm_first = bool(failed or late) and totals.has_harm_by_faults
-    changed = wording.changed(run.changes, with_party=not is_harm_first) if run.changes else ""
+    faults_harmed = bool(failed or late) and totals.has_harm_by_faults
+    changed = wording.changed(run.changes, with_party=not faults_harmed) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
+    # Value *escaped* if a fault let it settle despite an authority's order, such as a freeze.
     if escaped := wording.escaped(totals):
         yield Phrase("money", escaped)
-    # A default, or an authority's order such as a freeze, may explain the other failures, and so
-    # comes before them.
+    # An issuer's default, or payments that an order blocked, may explain the other failures. So
+    # they come before those.
     if not is_cut_short and (default := wording.defaulted(totals)):
         yield Phrase("default", default)
         if wording.is_only_default(totals):
             failed = ""
     if totals.blocked and (run.exit_code == ExitCode.EXPECTATION or totals.extension):
         yield Phrase("blocked", wording.blocked(totals))
-    # The cause is named right after what it explains: the failed and late settlements if the faults
-    # caused some, and otherwise the changed balances.
+    # The phrase on the cause directly follows what it explains. If the faults made settlements fail
+    # or come late, those go ``before`` it. Otherwise the changed balances do.
     harms = [failed, late, waiting]
-    if is_harm_first:
+    if faults_harmed:
         before, causes, after = harms, totals.causes, [changed, *others]
     else:
         balances = run.changes.balances if run.changes else ()

@@ -21,7 +21,7 @@ from nodes.ledger import transactions as tx
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
 MIN_LAG: Final = 3
-"""The lag, in blocks, from which a note names a validator as behind."""
+"""A validator that ends at least this many blocks behind the others gets a note."""
 
 
 def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
@@ -43,20 +43,21 @@ def remarks(summary: RunSummary) -> Iterator[str]:
 
 
 def _is_concern(note: str) -> bool:
-    """Whether a stored note repeats the verdict's warning that liveness is not judged. Notes are
-    plain strings, so only the text shows that."""
+    """Whether a note says that liveness is not judged. The verdict already warns of that."""
     return note.startswith("liveness is not judged: ")
 
 
 def uncounted_wait(summary: RunSummary) -> Iterator[str]:
-    """Explains why users' longest wait exceeds the longest time to finality, if it does by much."""
+    """Explains a longest wait that is much longer than the longest time to finality. The wait
+    includes the time in which the user's own client was down, and finality does not."""
     waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
 
 
 def losses(summary: RunSummary) -> Iterator[str]:
-    """Notes on harm to users that no check, obligation or figure of finality shows."""
+    """Yields notes on harm that the summary's checks and figures don't show: transactions that were
+    never sent, extended offers, and auctions that were delayed or left bonds unsold."""
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
     if summary.settlements is None:  # a summary that an old release stored
@@ -73,14 +74,14 @@ def losses(summary: RunSummary) -> Iterator[str]:
 
 
 def ignored_refusals(summary: RunSummary) -> Iterator[str]:
-    """Counts the refusals that the scenario permits, for outputs that show them nowhere else."""
+    """Notes how many transactions the ledger refused, if the scenario says to ignore refusals."""
     if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 
 
 def recorded_losses(summary: RunSummary) -> Iterator[str]:
-    """Phrases on the losses that releases up to 0.5.0 stored apart from a run's obligations.
-    A loss may also be counted among those obligations."""
+    """Yields notes on payments that missed the close and on expired trades, for a summary saved by
+    release 0.5.0 or earlier. Later summaries report these among their settlements."""
     if (missed := summary.settlement.value_date.missed_close) and missed.count:
         sums = [spoken(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
         cash = f" ({' and '.join(sums)})" if sums else ""
@@ -90,8 +91,9 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
 
 
 def expected_wait(summary: RunSummary) -> Iterator[str]:
-    """Says that a scenario's step was made to wait for the authority's order, such as a freeze,
-    that was expected to block it. The step thus had no chance to get in first."""
+    """Notes that the scenario made a step, such as a payment, wait for the authority's order (such
+    as a freeze) that was to block it. So the run doesn't show whether the step could have slipped
+    through while the order was delayed."""
     step = summary.held_back
     if step and step.is_expected:
         order = tx.NOUNS[step.censored_type]
@@ -100,15 +102,16 @@ def expected_wait(summary: RunSummary) -> Iterator[str]:
 
 
 def full_windows(service: Service) -> Iterator[str]:
-    """Say for how long the clients' request windows limited the throughput, if they did."""
+    """Notes for how long throughput was limited because clients had as many open requests as they
+    are allowed (a full *window*)."""
     if limited := [period for period in service.periods if period.reason.kind == "windows-full"]:
         length = long_duration(sum(period.length_us for period in limited))
         yield f"throughput was limited for {length} because {limited[0].cause}"
 
 
 def laggards(summary: RunSummary) -> Iterator[str]:
-    """Yields the notes of ``lag`` where they make sense. After a fork, a shorter branch is not
-    behind a longer one. A run of a ``schedule`` ends without waiting for anyone to catch up."""
+    """Yields the notes of ``lag``, except where heights mislead: after a fork, and in the replay of
+    a fixed ``schedule`` of events, which stops without letting anyone catch up."""
     if not (summary.fork or summary.has_unrecorded_fork or summary.schedule):
         yield from lag(summary.nodes, summary.faults, summary.observers)
 
@@ -124,6 +127,7 @@ def lag(
     for kind, group in (("", nodes), ("observer ", observers)):
         running = (node for node in group if node.up and not node.removed)
         following = (node for node in running if node.id not in byzantine)
+        # ``standing`` is set for a deployed node that is stopped or not yet admitted.
         if behind := [
             node for node in following if node.lag(nodes) >= MIN_LAG and not node.standing
         ]:

@@ -1,7 +1,7 @@
 """Reports the steps of a scenario that ended unexpectedly, in one clause and as rows of a table.
 
-The steps meant here are *verbs*: planned actions such as ``pay``. A party is *absent* if a fault
-kept it from sending its part of a step.
+A *step* here is an action that the scenario plans, such as ``pay``, with the outcome that it
+expects. A party is *absent* if a fault kept it from sending its part of a step.
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
         root = line.root_cause
         rows = by_root.setdefault(root or line, [])
         first = first_source.setdefault(root or line, step.source)
-        # A later step depends on its group's first step only if that step is the root cause.
+        # The steps of a group share a root cause. If that cause is the group's first step, the
+        # later ones failed only because they depend on it.
         is_dependent = bool(root and rows and first == root.source)
         absent = _absent_party(line, names)
         outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
@@ -47,8 +48,8 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
 
 
 def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yields one clause on all steps with an unexpected outcome. It yields nothing if a settlement
-    failed: the summary then opens with that, and shows the steps only in their table."""
+    """Yields at most one clause, which covers all steps with an unexpected outcome. If a settlement
+    failed, the summary opens with that instead, so there is normally no clause."""
     lines = _unexpected(summary)
     if summary.money.count("failed") and not summary.fork and all(line.step for line in lines):
         return
@@ -59,12 +60,12 @@ def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"{branch}{plural(len(lines), 'step')} did not end as expected{because}"
     elif lines and (step := lines[0].step):
         yield f'{branch}the step "{step.text}" {step.fate(common_cause(summary, names))}'
-    elif lines:  # Release 0.13.0 stored only the sentence.
+    elif lines:  # A summary saved by release 0.13.0 has no ``step``, only the finished clause.
         yield str(lines[0].clause)
 
 
 def common_cause(summary: RunSummary, names: Names) -> str:
-    """Returns a clause on the one absent party that caused all unexpected outcomes, or else ""."""
+    """If one party's absence caused all unexpected outcomes, returns a clause on it; else ""."""
     parties = {_absent_party(line, names) for line in _unexpected(summary)}
     if len(parties) != 1 or not (party := parties.pop()):
         return ""
@@ -77,6 +78,7 @@ def _short(source: str) -> str:
 
 
 def _unexpected(summary: RunSummary) -> list[ExpectationLine]:
+    """Returns the summary's unmet expectations that are about a step. Only those have a clause."""
     if summary.ended == "interrupted":
         return []
     return [line for line in summary.expectations if line.clause and not line.is_met]

@@ -56,17 +56,18 @@ FAILURES: Final[dict[Failure, str]] = {
 }
 
 MAX_PHRASES: Final = 3
-"""The number of concerns and notes that the closing line has beside its result."""
+"""The number of concerns and notes that the closing line normally has, in addition to the
+result."""
 
 
 def verdict(summary: RunSummary) -> str:
     """The closing line of a run: its outcome, and the first concerns and notes."""
-    return "; ".join(_with_notes(summary)[0])
+    return "; ".join(_line_and_notes(summary)[0])
 
 
 def failed_expectation(run: RunResult | RunSummary) -> str:
     """Name the first expectation that fails the run, and count the others; empty if none does."""
-    # A step that went wrong comes first, because it may be why a limit is missed.
+    # A scenario step with an unexpected result comes first, because it may explain the others.
     failed = sorted((line for line in run.expectations if not line.ok), key=lambda x: not x.step)
     if not failed:
         return ""
@@ -78,21 +79,22 @@ def failed_expectation(run: RunResult | RunSummary) -> str:
 
 
 def still_waiting(summary: RunSummary) -> Iterator[str]:
-    """Names a request that a user-written attack kept waiting, even if no check failed for it."""
+    """Names the oldest request that had waited long for a result when the run ended. It is known
+    only if the run had a user-written attack, which may censor without failing any check."""
     oldest = summary.highlights and summary.highlights.oldest_open
     if oldest and oldest.wait_us >= LONG_OUTAGE_US:
         yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
 
 
 def proof(run: RunResult | RunSummary) -> Iterator[str]:
-    """Names the validators that are proven to have cheated, unless the text on a fork does. The
-    checks judge only honest validators, so their result says nothing of these."""
+    """Names the validators whose own signed messages prove that they cheated. Yields nothing after
+    a fork, whose description already names them."""
     if run.culprits and not run.fork:
         yield f"there is signed proof that {listed(first_few(run.culprits))} cheated"
 
 
 def result_of(summary: RunSummary) -> str:
-    """The result of the checks and expectations, after any fork."""
+    """The result in a few words, preceded by the headline of the fork if the run had one."""
     result = conclusion(outcome_of(summary), summary.exit_code)
     return f"{fork_wording.headline(summary.fork)}; {result}" if summary.fork else result
 
@@ -102,28 +104,29 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     # If the run passes, its concerns precede the result. If an expectation fails, only those about
     # money do. After a violation or a fork, the result comes first.
     before, after = list[str](), list[str]()
-    for place, phrase in enumerate(_all_concerns(summary)):
-        if not _is_in_headline(place, phrase):
+    for rank, phrase in enumerate(_all_concerns(summary)):
+        if not _is_in_headline(rank, phrase):
             continue
-        leads = {
+        goes_before = {
             ExitCode.OK: phrase.topic != "repair",
             ExitCode.EXPECTATION: phrase.topic in ("default", "blocked", "money"),
         }.get(ExitCode(summary.exit_code))
-        (before if leads and not summary.fork else after).append(phrase.text)
+        (before if goes_before and not summary.fork else after).append(phrase.text)
     if "censored" not in outcome_of(summary).concerns and not summary.fork:
         after += still_waiting(summary)
     result = "; ".join((f"{result_of(summary)}: {_counts(summary)}", *failures(summary)))
     return (*before, result, *after, *quorum_verdict(summary), *proof(summary))
 
 
-def _is_in_headline(place: int, phrase: Phrase) -> bool:
-    # Defaults and censorship are always named, or the line would read as if all were paid and
-    # served.
-    return place < MAX_PHRASES or phrase.topic in ("default", "censored")
+def _is_in_headline(rank: int, phrase: Phrase) -> bool:
+    # An issuer's default and censorship are named whatever their rank. Without them, the line would
+    # suggest that every payment was made and every request served.
+    return rank < MAX_PHRASES or phrase.topic in ("default", "censored")
 
 
 def failures(run: RunResult | RunSummary) -> Iterator[str]:
-    """Name what fails: the violated properties, and an expectation that decides the exit code."""
+    """Yields a phrase that lists the violated checks, and one on the first unmet expectation if
+    that is why the run fails."""
     if checks := [check.name for check in run.checks if not check.ok and check.kind != "coverage"]:
         yield f"violated: {listed(first_few(checks))}"
     if run.exit_code == ExitCode.EXPECTATION:
@@ -131,7 +134,8 @@ def failures(run: RunResult | RunSummary) -> Iterator[str]:
 
 
 def _all_concerns(summary: RunSummary) -> Iterator[Phrase]:
-    """Yields the phrases on money, on other concerns, and on splits of the ledger that healed."""
+    """Yields the phrases of all concerns: first on money, then on other matters, and last on
+    validators whose ledgers differed for a while (the topic "repair")."""
     yield from money_phrases(summary)
     yield from concerns(summary)
     repairs = (check.repair for check in counted(summary) if check.judged and check.repair)
@@ -140,21 +144,17 @@ def _all_concerns(summary: RunSummary) -> Iterator[Phrase]:
 
 def notes(summary: RunSummary) -> list[str]:
     """Returns the concerns and notes that don't fit into the closing line, the worst first."""
-    return _with_notes(summary)[1]
+    return _line_and_notes(summary)[1]
 
 
-def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
+def _line_and_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that follow it."""
     serious = list(_all_concerns(summary))
-    told = {*outcome_of(summary).concerns, *(phrase.topic for phrase in serious)}
+    topics = {*outcome_of(summary).concerns, *(phrase.topic for phrase in serious)}
     candidates = (
-        *(
-            phrase.text
-            for place, phrase in enumerate(serious)
-            if not _is_in_headline(place, phrase)
-        ),
-        "" if "blocked" in told else on_branch(summary, wording.blocked(summary.money)),
-        "" if "late" in told else on_branch(summary, wording.late(summary.money)),
+        *(phrase.text for rank, phrase in enumerate(serious) if not _is_in_headline(rank, phrase)),
+        "" if "blocked" in topics else on_branch(summary, wording.blocked(summary.money)),
+        "" if "late" in topics else on_branch(summary, wording.late(summary.money)),
         on_branch(summary, still_due(summary.obligations)),
         on_branch(summary, wording.delayed(summary.money)),
         *missed_aside(summary),
@@ -181,7 +181,8 @@ def _counts(summary: RunSummary) -> str:
     checks = [check for check in counted(summary) if check.judged]
     asked = [line for line in summary.expectations if line.asked]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
-    # An abstention is the label of a check that reached no verdict.
+    # Count the checks that reached no verdict by their label (``abstention``), as in "2 not
+    # judged".
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
     if abstentions:
         labels = sorted(abstentions, reverse=True)
@@ -194,8 +195,8 @@ def _counts(summary: RunSummary) -> str:
     skipped = [line.subject for line in lines if not line.applicable]
     reasons = []
     if "set_aside" in skipped:
-        # Releases up to 0.14.0 stored one such line for all the expectations that a user's changes
-        # had set aside, so their number is unknown.
+        # A user's changes to a scenario can switch off ("set aside") its expectations. Summaries
+        # saved by 0.14.0 or earlier have one entry for all of these, so their number is unknown.
         skipped.remove("set_aside")
         reasons.append("your changes set some aside")
     if untested := sum(bool(line.untested) for line in asked):
@@ -211,6 +212,7 @@ def conclusion(outcome: Outcome, exit_code: int) -> str:
         return VERDICTS.get(exit_code, f"exit code {exit_code}")
     if not outcome.violated:
         return "no violation found" if outcome.judged else "nothing could be judged"
+    # The exit code is 0 despite a violation: the scenario either expects or ignores each one.
     words = ["it fails as the scenario expects"] if outcome.violated != outcome.ignored else []
     failures = dict(FAILURES)
     if "censored" in outcome.concerns:  # the network may well serve all other requests
@@ -221,6 +223,7 @@ def conclusion(outcome: Outcome, exit_code: int) -> str:
 
 
 def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
-    """The checks that decide the verdict; an interrupted run ignores coverage checks."""
+    """Returns the checks that count for the verdict. Coverage checks demand that some event happens
+    during the run, so they are left out if the run was interrupted."""
     is_complete = summary.ended != "interrupted"
     return tuple(check for check in summary.checks if is_complete or check.kind != "coverage")

@@ -1,8 +1,11 @@
 """The rows that ``--verbose``, piped output and the HTML report add to a run's short summary.
 
 Each ``Row`` is a label and a line of text, on the money, the effects of attacks, or the validators.
-The ``Story`` has the facts behind the summary's ``opening`` sentences, which no row repeats. An
-*escape* is value that settled despite an authority's order, such as a freeze, because of a fault.
+The short summary begins with a sentence or two, the ``opening``, which the rows don't repeat.
+``Story`` holds the facts from which both are written.
+
+An *escape* is a payment that an authority's order, such as a freeze, would have stopped, but that
+settled because of a fault.
 """
 
 from __future__ import annotations
@@ -57,7 +60,7 @@ def details(
     """Yields the rows that neither the short summary nor a table has. The caller drops those whose
     text is empty."""
     escapes = list(cost.escapes(story))
-    # The opening has the first clause on a single escape, but only the sum of several.
+    # If there is just one escape, the opening has described it already, so drop its first clause.
     is_in_opening = any(phrase.topic == "escaped" for phrase in opening)
     if len(story.money.escapes or ()) == 1 and is_in_opening:
         del escapes[0]
@@ -68,13 +71,14 @@ def details(
     for clause in credit_wording.caveats(summary.money, names.party):
         yield Row("credit", on_branch(summary, clause))
     yield Row("due", on_branch(summary, still_due(summary.obligations)))
-    if summary.money.source == "obligations":  # An old release's totals, which omit auctions.
+    # Summaries saved by release 0.5.0 or earlier have totals without auctions, so list those here.
+    if summary.money.source == "obligations":
         yield from _unsettled_auctions(summary)
     if "extended" not in story.outcome.concerns:  # A day that was extended has a warning instead.
         yield Row("extension", on_branch(summary, wording.extension(summary.money)))
     if summary.money.setbacks is UNSET and summary.effective_faults:
-        # The short summary shows this row only for long delays, but older releases didn't record
-        # their lengths.
+        # A summary from an old release lacks ``setbacks``, and with them the lengths of delays. The
+        # short summary shows only delays that it knows to be long, so show them here.
         yield Row("delayed", on_branch(summary, wording.delayed(summary.money)))
     yield from _held_up(summary)
     yield Row("order", "; ".join(cost.held_back(summary, names)))
@@ -84,7 +88,8 @@ def details(
     if not faulty.exceeds_tolerance and "safety" not in story.outcome.violated:
         yield faulty.row  # Otherwise, the short summary has it.
     yield from _attacks(summary)
-    if "safety" not in story.outcome.violated:  # After that, little of the record is reliable.
+    # Once safety is violated, the records of the validators' states can't be relied on.
+    if "safety" not in story.outcome.violated:
         yield from _validators(summary)
     if scenario and scenario.network.loss:
         yield Row("links", f"set to lose {100 * scenario.network.loss / PPM:g} % of all messages")
@@ -102,9 +107,8 @@ def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
 
 
 def _held_up(summary: RunSummary) -> Iterator[Row]:
-    """Yields rows on the largest value that the faults kept waiting at one moment, if all of it
-    settled later. Value that never settled may not have waited at all, and is reported as a
-    failure."""
+    """Yields a row for each asset with the peak value that the faults kept waiting. An asset is
+    skipped if some of that value never settled, since that is reported as a failure instead."""
     money = summary.money.shown
     waited = [held for held in money.hold_ups if held.value_held_up and not held.never_settled]
     for held in waited[: wording.MAX_ASSETS]:
@@ -115,14 +119,15 @@ def _held_up(summary: RunSummary) -> Iterator[Row]:
 
 
 def _attacks(summary: RunSummary) -> Iterator[Row]:
-    """Yield rows on the effects of attacks: cheats without proof, waits, rejected forgeries, and
-    the requests of attacking clients. The table of faults lists each validator's acts."""
+    """Yields rows on attacks: Byzantine validators against which there is no proof, the waits that
+    they caused, rejected forgeries, and the requests of attacking clients."""
     highlights = summary.highlights or Highlights()
     acted = {node for fault in summary.effective_faults if fault.behaviour for node in fault.nodes}
     caught = {node for watcher in summary.watchers for node in watcher.liars}  # by light observers
     if unproven := sorted(acted - caught - set(summary.culprits)):
         yield Row("no proof", f"against {node_names(unproven)}")
     for fault in censoring_faults(summary):
+        # This attack works only for a leader. Name the attackers that never got the chance.
         idle = [deeds.node for deeds in fault.deeds or () if not deeds.has_led]
         accomplices = [node for node in idle if node not in (*acted, *summary.culprits)]
         if accomplices and traits_of(fault.behaviour).AS_PRIMARY:
@@ -143,7 +148,8 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
     )
     for attack in highlights.attacks[:MAX_ATTACKERS]:
         executed = f"{plural(attack.accepted, 'request')} executed"
-        if attack.accepted and is_once:  # Otherwise, a replay would seem to have succeeded.
+        # Say that no duplicate was executed, or a replay attack would seem to have succeeded.
+        if attack.accepted and is_once:
             executed = f"{plural(attack.accepted, 'original request')} executed and no duplicate"
         yield Row(
             "attack", f"{node_names([attack.client])}: {executed}, {attack.refused:,} refused"
@@ -171,9 +177,11 @@ def _validators(summary: RunSummary) -> Iterator[Row]:
 
 
 def _spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
-    """Returns a hint to set ``sites = "both"`` if a fault hit several named nodes at once, and one
-    of them switched to its standby site. Nodes that fail together without sharing a city usually
-    fail for a reason that would hit their standby sites too."""
+    """Returns a hint if a fault may be too mild because it spared the nodes' standby sites.
+
+    That is so if it took down several nodes by name, not by city, and one of them restarted at its
+    standby site. Such nodes usually fail for a common reason, which would hit the standbys too.
+    """
     moves = (summary.highlights and summary.highlights.moves) or ()
     faults = dict(enumerate(scenario.faults)) if scenario else {}
     for line in summary.effective_faults:

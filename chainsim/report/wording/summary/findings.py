@@ -24,7 +24,7 @@ MAX_FAILURES: Final = 3
 NAME_CELLS: Final = 40
 """The maximum width of a list of validators, in terminal columns."""
 _BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
-"""The checks of chainsim's own rules. The others test rules that a user wrote and worded."""
+"""The names of the checks whose rules are chainsim's own. The other checks test a user's rules."""
 
 
 def findings(summary: RunSummary) -> list[Row]:
@@ -49,7 +49,7 @@ def _explanation(summary: RunSummary, check: CheckLine) -> Iterator[Row]:
         yield from _others_waiting(check)
         yield Row("cause", first.stall.short_explanation or first.stall.explanation)
     elif first and check.kind == "safety" and check.name in _BUILT_IN:
-        # The finding speaks of digests and protocol rules, so the row says what it means instead.
+        # The finding's own text is full of hashes, so use the check's plain wording in ``BROKEN``.
         place = f"at {summary.clock.at(first.at_us)}"
         if first.node:
             place += f", at {shown_node(first.node)}"
@@ -73,14 +73,15 @@ def _others_waiting(check: CheckLine) -> Iterator[Row]:
 
 
 def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:
-    """Chooses the checks to explain: all of a user's, then the earliest failure of each kind."""
+    """Chooses the failed checks to explain: all that test a user's rules, and then the earliest
+    built-in one of each kind (such as safety, liveness or money)."""
     earliest: dict[str, CheckLine] = {}
     for check in sorted(failed, key=_failed_us):
         if check.name in _BUILT_IN:
             earliest.setdefault(check.kind, check)
     if is_forked:
-        # The text on the fork covers the violations of safety and liveness. It doesn't explain a
-        # failed check of money, because each branch must obey the rules on its own.
+        # The separate description of the fork already explains these two. A failed check of money
+        # stays, because a fork doesn't excuse it: each branch must keep correct books on its own.
         earliest.pop("safety", None)
         earliest.pop("liveness", None)
     return [check for check in failed if check.name not in _BUILT_IN] + list(earliest.values())

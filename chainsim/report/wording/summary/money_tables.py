@@ -44,7 +44,8 @@ def scoped(title: str, summary: RunSummary) -> str:
 
 
 def objective_table(summary: RunSummary, recovery: Recovery) -> Table:
-    """Shows whether the run met the two PFMI recovery objectives; empty if it obviously did."""
+    """Shows whether the run met the two recovery objectives for market infrastructures: to resume
+    within two hours, and to settle by the end of the day. Empty if it met both with ease."""
     objectives = recovery.objectives if summary.has_assets and not recovery.is_routine else ()
     rows = [(goal.name, _ANSWERS[goal.is_met], goal.remark) for goal in objectives]
     note = (
@@ -63,7 +64,8 @@ def event_table(summary: RunSummary, names: Names) -> Table:
 
 
 def auction_table(summary: RunSummary) -> Table:
-    """Has a row for each auction if there are too many to list all their bids; otherwise empty."""
+    """Lists the auctions, one per row. Empty if they are so few that the summary shows their
+    bids."""
     headings, *rows = auction_overview(summary.settlement.auctions) or [[]]
     # A column of numbers never wraps, so long headings would squeeze the other columns.
     numbers = [">" + fill(name, HEADING_CELLS, break_on_hyphens=False) for name in headings[3:]]
@@ -73,43 +75,44 @@ def auction_table(summary: RunSummary) -> Table:
 def subject_table(summary: RunSummary) -> Table:
     """Totals the settlements by subject (such as one coupon) and outcome. A trade counts once, with
     the value of its cash leg."""
-    owed, rows = summary.money.details, []
-    for total in owed.totals:
-        amounts = "\n".join(row_wording.amounts(owed, total))
+    details, rows = summary.money.details, []
+    for total in details.totals:
+        amounts = "\n".join(row_wording.amounts(details, total))
         outcome = Cell(row_wording.result(total), STYLES.get(total.outcome, ""))
         due = " to\n".join(total.due_dates)
         rows.append((row_wording.subject(total), f"{total.count:,}", amounts, due, outcome))
-    notes = [left_out(owed.totals_left_out, EXPORT), *row_wording.delays(owed, summary.clock)]
+    notes = [left_out(details.totals_left_out, EXPORT), *row_wording.delays(details, summary.clock)]
     columns = ("for", ">count", ">amount", ">due", "outcome")
     return Table("Settlements by subject", columns, rows, "\n".join(filter(None, notes)))
 
 
 def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
-    """Lists the largest failed, late or delayed settlements. The outcomes share ``limit``
-    evenly."""
-    owed, clock = summary.money.details, summary.clock
-    by_outcome = [list(group) for _, group in groupby(owed.listed, attrgetter("outcome"))]
+    """Lists the largest failed, late or delayed settlements. Each of these outcomes gets an equal
+    share of the ``limit`` rows."""
+    details, clock = summary.money.details, summary.clock
+    by_outcome = [list(group) for _, group in groupby(details.listed, attrgetter("outcome"))]
     shown = [row for group in by_outcome for row in group[: limit // len(by_outcome)]]
     previous_cause = ""
     rows: list[Sequence[Cell | str]] = []
     for row in shown:
-        lines = [row_wording.result(row, owed.day_us)]
-        # A payment expires only in a block, which an idle chain may make much later. So the
-        # deadline is shown.
+        lines = [row_wording.result(row, details.day_us)]
+        # Show the deadline, because the time of the failure can be much later: a payment expires
+        # only with the next block, and an idle chain makes none.
         if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
             lines.append(f"due {clock.at(row.due_us)}")
         cause = row_wording.attribution(row)
         lines.append("(as above)" if cause and cause == previous_cause else cause)
         previous_cause = cause
         outcome = Cell("\n".join(filter(None, lines)), STYLES.get(row.outcome, "warning"))
-        asset = "" if row.currency else f"of {row.series}"  # a face value would read as cash
+        # Name the series of a security, or its amount would be mistaken for cash.
+        asset = "" if row.currency else f"of {row.series}"
         subject = " ".join(filter(None, (row.kind, row.reference, asset)))
         parties = names.account(row.debtor), names.account(row.creditor)
-        amounts = "\n".join(row_wording.amounts(owed, row))
+        amounts = "\n".join(row_wording.amounts(details, row))
         rows.append((*parties, subject, row.series, amounts, *_times(row, clock), outcome))
-    notes = [left_out(owed.count(*BREACHES) + owed.delayed - len(rows), EXPORT)]
-    if owed.count("unpaid", "late"):
-        notes.append(row_wording.time_scale(owed.day_us))
+    notes = [left_out(details.count(*BREACHES) + details.delayed - len(rows), EXPORT)]
+    if details.count("unpaid", "late"):
+        notes.append(row_wording.time_scale(details.day_us))
     times = (">due by", ">planned", ">settled or failed")
     columns = ("payer", "payee", "for", "series", ">amount", *times, "outcome")
     note = "\n".join(filter(None, notes))
@@ -118,8 +121,8 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
 
 
 def _times(row: Obligation, clock: Clock) -> Iterator[str]:
-    """Yields three cells: when a settlement was due, was planned and ended. Each has the day above
-    the time."""
+    """Yields three cells: a settlement's deadline, its planned time, and the time at which it
+    settled or failed. Each cell has the date on its first line, and the time on its second."""
     day, time = row.due_date, ""
     if row.due_us is not None:
         # A deadline at midnight belongs to the day that it ends.
@@ -159,7 +162,8 @@ def credit_table(summary: RunSummary, names: Names, limit: int) -> Table:
 
 
 def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Table]:
-    """Yield the effects on parties, and the balances and receipts that differ, with causes."""
+    """Yields the tables that compare the run with the same scenario without faults: a headline, the
+    effects on parties, and the balances and receipts that differ."""
     if not (changes := summary.changes):
         return
     headline = [[changes_wording.headline(changes)]]
@@ -184,9 +188,9 @@ def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Tab
 
     rows = []
     for receipt in changes.receipts[:limit]:
-        when, step = summary.clock.at(receipt.planned_us), names.party(receipt.party)
+        when, party = summary.clock.at(receipt.planned_us), names.party(receipt.party)
         results = changes_wording.results(receipt)
-        rows.append([when, f"{receipt.type} of {step}", *results, names.cause(receipt.cause)])
+        rows.append([when, f"{receipt.type} of {party}", *results, names.cause(receipt.cause)])
     note = left_out(changes.receipt_count - len(rows))
     yield Table(
         "Receipts that differ", ("planned", "receipt", "this run", "no faults", "cause"), rows, note

@@ -39,8 +39,7 @@ def node_table(summary: RunSummary, group: Literal["nodes", "observers"]) -> Tab
 
 
 def _state(summary: RunSummary, node: NodeLine) -> Cell:
-    """A node's state in words. One that is "changing view" still follows the chain while it waits
-    for a new primary."""
+    """Describes a node's state at the end of the run, such as "caught up, changing view"."""
     state, waits = _main_state(summary, node), summary.waits()
     text = state.text
     if summary.is_muted(node):
@@ -123,7 +122,7 @@ def baseline_table(summary: RunSummary) -> Table:
     """The run's figures, those of the same run without faults, and their ratios."""
     rows: list[list[Cell | str]] = []
     if baseline := summary.beside:
-        # The figures of the run with faults ("disturbed") and of the one without.
+        # A ``pace`` has one run's throughput and finality. "Disturbed" is the run with faults.
         paces = {"disturbed": baseline.disturbed, "undisturbed": baseline.undisturbed}
 
         def both(field: str, text: Callable[[Any], str]) -> list[Cell]:

@@ -56,7 +56,8 @@ def overview_of(
     names = names or names_of(summary, scenario)
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, names)
     phrases = opening(labelled, story, names)
-    told = {phrase.topic for phrase in phrases}
+    # The figures omit the topics that the opening covers, and add the causes that it leaves out.
+    topics = {phrase.topic for phrase in phrases}
     causes = [cause.text for cause in explanations(story, phrases) if cause.is_main]
     heading = story.fork.heading if story.fork else ""
     return Overview(
@@ -64,7 +65,7 @@ def overview_of(
         opening=f"{heading} {sentences(phrase.text for phrase in phrases)}".strip(),
         timeline=timeline_of(summary, story.recovery, scenario),
         steps=list(unexpected(labelled, names)),
-        figures=_distinct(list(figures(labelled, scenario, told, causes))),
+        figures=_distinct(list(figures(labelled, scenario, topics, causes))),
         findings=findings(summary),
         verdict=result_line(labelled),
         details=_distinct(list(details(summary, story, names, scenario, phrases))),
@@ -86,7 +87,8 @@ def _setting(summary: RunSummary) -> str:
     time = long_duration(summary.service.length_us or summary.virtual_time_us)
     if summary.world == "processes":
         time += " of real processes"
-    if lengthened := lengthening(summary.service):  # The date would make the line too long.
+    # If an added fault made the run longer than planned, say so. The date then doesn't fit.
+    if lengthened := lengthening(summary.service):
         time += f" ({lengthened})"
     elif summary.clock.is_real and summary.world != "processes":
         time += f" from {summary.clock.date(0)}"

@@ -2,6 +2,10 @@
 
 A ``Judgement`` compares the runs before and after the change. Each ``Shift`` in it is one figure
 that rose or fell, and becomes a clause such as "the late value fell from 5.00 EUR to 2.00 EUR".
+
+The figures are the value of the payments that never settled, that settled late, or that *escaped*
+(an authority's order, such as a freeze, would have stopped them but for a fault). The others are
+the mean delay, and the intraday credit that banks failed to repay by the end of the day.
 """
 
 from __future__ import annotations
@@ -22,7 +26,7 @@ from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, seconds
 
 ShowAmount = Callable[[int, str], str]
-"""Formats minor units of an asset."""
+"""Formats an amount, given in minor units (such as cents), and its asset."""
 MAX_SHIFTS: Final = 3
 """The maximum number of improved figures that get a clause, and likewise of worsened ones."""
 ALL_REPAID: Final = "no credit stays overnight"
@@ -43,19 +47,21 @@ _HEADLINES: Final[dict[Verdict, str]] = {
 
 
 def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change") -> list[str]:
-    """Returns the verdict on ``subject`` and then its reasons, for ``prose.sentences`` to join."""
+    """Returns clauses that the caller joins into sentences: first whether ``subject`` helped, and
+    then the figures that show it."""
     words = [_HEADLINES[judgement.verdict].format(subject)]
     if not judgement.assets:
         return [*words, "the harm of at least one run is unknown"]
     if judgement.verdict == "unknown" and not judgement.is_final:
         words.append("some settlements were still open at the end, or have unknown amounts")
-    # ``offset`` has the changes in late value that an opposite change in unsettled value cancels.
-    sides = list(map(_non_redundant, (judgement.improved, judgement.worsened, judgement.offset)))
-    shifts = [shift for side in sides for shift in side]
+    # If payments that used to fail settle late instead, the late value rises, but nothing is worse.
+    # Such shifts, and the reverse ones, are in ``offset``: they are reported, but not judged.
+    groups = list(map(_non_redundant, (judgement.improved, judgement.worsened, judgement.offset)))
+    shifts = [shift for group in groups for shift in group]
     shown = []
-    for side in sides:
-        # Money comes before delays, which would otherwise crowd out a second currency.
-        shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
+    for group in groups:
+        # Sort delays last, so that the limit drops them before it drops any amount of money.
+        shown += sorted(group, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
     words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
     stated = {shift.asset for shift in shown if shift.figure == "overnight_credit"}
     for asset, minor in judgement.overnight.items():
@@ -72,15 +78,16 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     return words
 
 
-def _non_redundant(side: Sequence[Shift]) -> list[Shift]:
+def _non_redundant(group: Sequence[Shift]) -> list[Shift]:
     """Drops a shift for urgent payments if the same figure for all payments is in the list."""
-    totals = {(shift.figure, shift.asset) for shift in side if not shift.is_urgent}
+    totals = {(shift.figure, shift.asset) for shift in group if not shift.is_urgent}
     return [
-        shift for shift in side if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
+        shift for shift in group if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
     ]
 
 
 def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
+    """Returns the clause on one shift. With ``names_asset``, a delay says which asset it is for."""
     noun = NOUNS[shift.figure]
     if shift.is_urgent:
         noun += " of urgent payments"
@@ -99,8 +106,8 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
 
 
 def _delay(us: int) -> str:
-    """Formats a delay. Below 5 min it is exact, since ``long_duration`` would give seconds, and a
-    fall from "5 min" to "181 s" looks like a rise."""
+    """Formats a delay: exactly below 5 min, and rounded above. ``long_duration`` gives short delays
+    in seconds, and a fall from "5 min" to "181 s" would look like a rise."""
     minutes = (us + 500_000) // 60_000_000  # whole minutes, after rounding to the second
     return exact_delay(us) if minutes < 5 else long_duration(us)
 
@@ -115,15 +122,15 @@ def exact_delay(us: int) -> str:
 
 
 def bounded(text: str, at_least: bool) -> str:
-    """A quantity, marked if it is only a lower bound."""
+    """Returns the formatted quantity ``text``, prefixed with "at least" if it is a lower bound."""
     return f"at least {text}" if at_least else text
 
 
 def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _delay) -> str:
-    """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
-    if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
+    """Describes the harm in one run, as in ``5.00 EUR unsettled and a mean delay of at least 2 h``.
+    Returns "" if all values are zero, and the mean delay is at most a second."""
     words = []
-    for part in unblocked(harm):  # each asset's harm, less what an authority's order blocked
+    for part in unblocked(harm):  # one per asset, without payments that an authority had forbidden
         for value, state in (
             (part.value_unsettled, "unsettled"),
             (part.value_settled_late, "late"),

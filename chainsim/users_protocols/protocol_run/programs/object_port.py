@@ -3,8 +3,9 @@
 A *port* receives the calls of one ``Node``, such as ``send`` and ``store``, and queues them as
 effects. The base class encodes each as JSON, whereas this one keeps Python objects.
 
-A message's *labels* are its kind, round and log index, by which faults select it. Its *mutable*
-fields are those that a Byzantine sender may forge.
+A message's *labels* are its kind, its round (also called *term*) and its log index. Faults select
+messages by them. Its *mutable* fields are those that a Byzantine sender may forge, and its *signer*
+fields list node ids in place of signatures.
 """
 
 from __future__ import annotations
@@ -30,12 +31,12 @@ from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
 from chainsim.users_protocols.protocol_run.programs.sharing import Packed, packed
 
 _NO_DATA: Final = msgspec.Raw(b"0")
-_examined: Final[set[Hashable]] = set()
-"""The sorts of message that ``_examine`` has already validated."""
+_validated: Final[set[Hashable]] = set()
+"""The cache keys of ``_validate_fields``: one for each type of message that has passed."""
 
 
 class ObjectPort(Port):
-    """A port whose effects stay objects, and whose broadcasts stay single actions."""
+    """A port that queues effects as objects, and a broadcast as one effect for all receivers."""
 
     def action_of(self, effect: wire.Effect, _line: bytes) -> wire.Effect:
         return effect
@@ -59,20 +60,21 @@ class ObjectPort(Port):
         if mutable is not None and not isinstance(mutable, str | Mapping):
             mutable = tuple(mutable)  # it may be a generator, and is read later, for a forgery
         if self._is_byzantine:
-            self._examine(message, kind, mutable)
+            self._validate_fields(message, kind, mutable)
         round_ = term if _is_count(term) else UNLABELLED
         return Message(payload, kind, index if _is_count(index) else 0, round_, mutable)
 
-    def _examine(self, message: object, kind: str, mutable: Mutable | None) -> None:
-        """Raise ``ValueError`` if a message's signers or mutable fields are invalid, as the base
-        class does. That is slow, so only the first message of each sort is examined."""
-        sort = self._fields.signer_keys, type(message), kind, mutable is None
-        if sort not in _examined:
+    def _validate_fields(self, message: object, kind: str, mutable: Mutable | None) -> None:
+        """Raise ``ValueError`` if a message's signer or mutable fields are invalid. This needs the
+        slow encoding as JSON, so only the first message of each type is validated."""
+        key = self._fields.signer_keys, type(message), kind, mutable is None
+        if key not in _validated:
             self._fields.of(self.codec.encode(message, "message"), mutable)
-            _examined.add(sort)
+            _validated.add(key)
 
     def _labels(self, message: Any, payload: Packed) -> tuple[str, Any, Any]:
-        """Return a message's kind, round and index. The last two are unvalidated, or None."""
+        """Return a message's kind, round and index. The last two are whatever the message's fields
+        hold, which need not be a number, or None if it has no such field."""
         message_class: type = type(message)
         kind, round_field, index_field = _label_fields(message_class)
         if kind is None:  # plain data
@@ -125,5 +127,5 @@ def _label_fields(kind: Any) -> tuple[str | None, str, str]:
 
 
 def _is_count(value: object) -> TypeGuard[int]:
-    """Whether a value is in the range of ``wire.Count``, which JavaScript represents exactly."""
+    """Whether a value is a valid round or index: a natural number that is exact in JavaScript."""
     return type(value) is int and 0 <= value < 1 << 53
