@@ -122,6 +122,9 @@ class Timing:
         opening_us, until_us = self._periods[begun - 1]
         return max(opening_us, self._whole_second(start_us)) if start_us < until_us else None
 
+    def covers_close(self, start_us: int, length_us: int) -> bool:
+        return any(0 < close_us - start_us <= length_us for close_us in self.closes_us)
+
     def _whole_second(self, at_us: int) -> int:
         moment = self._clock.moment(max(at_us, 0))
         assert moment is not None, "a stress test has real days"

@@ -29,6 +29,7 @@ from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
 from chainsim.studies.stress.screening.rows import Screening
 from chainsim.studies.stress.search.own_starts import (
+    BEFORE_DEADLINE_US,
     KEY_SHARE,
     REFINING_ROUNDS,
     Start,
@@ -249,8 +250,15 @@ class _Search:
         own_us = {start.at_us for absence in absences for start in absence.own}
         ending_us = {start.at_us for absence in absences for start in absence.before_deadlines}
         if self._sketch.reaches_end and len(own_us) <= self._affordable:
-            # An outage that ends just before a deadline does harm only if someone then lacks cash.
-            ending_us = {us for us in ending_us if self._sketch.lacks_cash(unserved, us)}
+            # An outage that ends just before a deadline does more harm than an own start only if
+            # the payment then settles after the close, or if someone lacks cash.
+            ending_us = {
+                start.at_us
+                for absence in absences
+                for start in absence.before_deadlines
+                if self._timing.covers_close(start.at_us, absence.length_us + BEFORE_DEADLINE_US)
+                or self._sketch.lacks_cash(unserved, start.at_us)
+            }
         # If a sketch can't be trusted but the budget allows it, leave all starts to screening.
         every_us = own_us | ending_us
         if not self._sketch.is_reliable and 0 < len(every_us) <= self._affordable:

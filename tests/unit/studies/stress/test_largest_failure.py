@@ -54,6 +54,17 @@ def test_an_outage_that_ends_just_before_a_deadline_is_found_if_it_makes_most_fa
     assert (failure.value_failed, failure.when) == (2400_00, "11:59:50")
 
 
+def test_an_outage_that_ends_between_the_close_and_a_deadline_is_tried_while_cash_suffices(
+    tmp_path,
+):
+    # From just before the payment, the outage outlasts its deadline, so it fails and isn't late.
+    day = log(
+        ("15:50:00", "birch", "cedar", 5, "16:20:00"), unqueued=[("10:05:00", "alder", "cedar", 1)]
+    )
+    finish = stress(day, ["birch"], tmp_path).findings.sections[0].finish
+    assert (finish.value, finish.outage.when) == (5_00, "14:19:50")
+
+
 def test_a_failure_through_an_unqueued_transfer_is_found_within_the_budget(tmp_path):
     test = stress(KNOCK_ON, ["alder.desk"], tmp_path)
     failure = test.findings.sections[0].failure.outage
