@@ -56,5 +56,20 @@ def test_a_start_that_screening_cannot_judge_counts_as_untried(chainsim, tmp_pat
     )
 
 
+def stressed(chainsim, tmp_path, steps, *options):
+    """What a test of 30-minute outages prints, on one line."""
+    (tmp_path / "day.toml").write_text(resolved_toml(market(steps)))
+    done = chainsim("stress", "day.toml", "--for", "30m", "--every", "1h", "--jobs", "1", *options)
+    return " ".join(done.stdout.split())
+
+
+@pytest.mark.slow
+def test_a_target_near_an_order_has_untried_starts_even_if_its_own_all_run(chainsim, tmp_path):
+    # The harm depends on when the outage ends too, so the start before the order may not be worst.
+    steps = [(900, {"suspend": "elm"}), (2400, PAYMENT)]
+    printed = stressed(chainsim, tmp_path, steps, "--targets", "fsa")
+    assert "at least as large as shown" in printed
+
+
 def test_a_shortened_name_does_not_look_like_an_estimate():
     assert shortened([("Central Bank of Ceylon",)], 9) == [("Cent…ylon",)]

@@ -18,7 +18,7 @@ the same first transaction, but ends sooner.
 Neither a sketch nor screening sees what slips past a delayed order of an authority, such as a
 freeze. So the start just before such an order is always added.
 
-A target is *beyond the budget* if one of its starts was neither added nor reliably tried. The
+A target is *beyond the budget* if a start was not reliably tried, or could meet an order. The
 search can miss a target's worst start. ``make acceptance AREA=worst-starts`` measures by how much:
 it screens a one-hour outage at every minute of 20 small markets.
 """

@@ -129,11 +129,9 @@ class OutageSearch:
             # are ranked separately, so that an overestimate can't displace a reliable start.
             for rows in filter(None, (reliable, racing)):
                 picks.update(dict.fromkeys(self._winning_picks(rows, shortlist)))
-            # An unreliable estimate doesn't rule a start out, so it still counts as untried.
-            for number in sorted(racing):
-                target, start_us = shortlist.to_screen[number]
-                if (target, start_us) not in picks:
-                    beyond_budget[target] = None
+            # Near an order, an estimate rules no start out, and even a full run says little about
+            # the starts beside it, whose backlog meets the order at another moment.
+            beyond_budget |= {shortlist.to_screen[number][0]: None for number in sorted(racing)}
         return Searched(
             first.settings,
             seed,
