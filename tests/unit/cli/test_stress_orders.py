@@ -71,5 +71,14 @@ def test_a_target_near_an_order_has_untried_starts_even_if_its_own_all_run(chain
     assert "at least as large as shown" in printed
 
 
+@pytest.mark.slow
+def test_an_outage_that_ends_while_an_order_is_in_force_is_tried(chainsim, tmp_path):
+    # From just before the payment, the outage ends after the lifting, and nothing fails.
+    steps = [(2000, PAYMENT), (2600, {"freeze": "alder"}), (2800, PAYMENT)]
+    steps.append((3000, {"unfreeze": "alder"}))
+    printed = stressed(chainsim, tmp_path, steps, "--targets", "alder")
+    assert "Largest failure: at least 5.00 EUR. alder, from 00:13:30" in printed
+
+
 def test_a_shortened_name_does_not_look_like_an_estimate():
     assert shortened([("Central Bank of Ceylon",)], 9) == [("Cent…ylon",)]

@@ -9,7 +9,8 @@ ledger without consensus; and a full run simulates everything.
 An outage is at its worst just before one of the target's own transactions: an earlier start misses
 the same first transaction, but ends sooner.
 
-- ``own_starts`` lists those starts, and those from which an outage ends just before a deadline.
+- ``own_starts`` lists those starts, and those from which an outage ends just before a deadline
+  or just after an authority's order.
 - ``sketch`` and ``queue_run`` compare them roughly. No amount of a sketch is ever shown.
 - ``worst`` picks the starts to screen: the best by their sketches or, if a sketch can't model the
   market's business, all that a budget allows.

@@ -37,6 +37,8 @@ KEY_SHARE: Final = 10
 outages that miss a deadline, and again for those that last over each close."""
 BEFORE_DEADLINE_US: Final = 10_000_000
 """The time by which an outage ends before a deadline, so that its backlog still meets it."""
+AFTER_ORDER_US: Final = 10_000_000
+"""The time by which an outage outlasts an authority's order, so that its backlog comes second."""
 
 
 class Instruction(NamedTuple):
@@ -122,6 +124,11 @@ class Timing:
         opening_us, until_us = self._periods[begun - 1]
         return max(opening_us, self._whole_second(start_us)) if start_us < until_us else None
 
+    def ending_after(self, at_us: int, length_us: int) -> int | None:
+        """The first start from which an outage lasts until ``at_us``; None if there is none."""
+        start_us = self._whole_second(max(0, at_us - length_us))
+        return next((max(us, start_us) for us, end_us in self._periods if start_us < end_us), None)
+
     def covers_close(self, start_us: int, length_us: int) -> bool:
         return any(0 < close_us - start_us <= length_us for close_us in self.closes_us)
 
@@ -190,6 +197,22 @@ def deadline_starts(
         weight = sum(payment.value / totals[payment.unit] for payment in due)
         starts.append(Start(start_us, weight, misses_deadline=False, is_payment=True))
     return starts
+
+
+def order_starts(
+    orders_us: Iterable[int], own: Sequence[Start], timing: Timing, length_us: int
+) -> Iterator[Start]:
+    """Yield the starts from which an outage ends just after an authority's order.
+
+    The order then stops the most instructions that were due before it. From an own start, the
+    outage may instead last until the order is lifted. Each start has those instructions' weight.
+    """
+    for order_us in orders_us:
+        start_us = timing.ending_after(order_us + AFTER_ORDER_US, length_us)
+        if start_us is None:
+            continue
+        if weights := [start.weight for start in own if start_us <= start.at_us < order_us]:
+            yield Start(start_us, sum(weights), misses_deadline=False, is_payment=False)
 
 
 def spread(starts: Sequence[Start], count: int) -> list[int]:

@@ -38,6 +38,7 @@ from chainsim.studies.stress.search.own_starts import (
     deadline_starts,
     first_choice,
     instructions_of,
+    order_starts,
     own_starts,
     spread,
 )
@@ -219,6 +220,8 @@ class _Absence(NamedTuple):
     """The starts just before the parties' own transactions."""
     before_deadlines: list[Start]
     """The starts from which the outage ends just before a deadline."""
+    after_orders: list[Start]
+    """The starts from which the outage ends just after an order."""
 
 
 class _Search:
@@ -261,6 +264,7 @@ class _Search:
             }
         # If a sketch can't be trusted but the budget allows it, leave all starts to screening.
         every_us = own_us | ending_us
+        every_us |= {start.at_us for absence in absences for start in absence.after_orders}
         if not self._sketch.is_reliable and 0 < len(every_us) <= self._affordable:
             return _Tried({}, sorted(every_us), screens_all=True)
 
@@ -273,7 +277,7 @@ class _Search:
                     harms[start_us] = self._sketch.harm(unserved, start_us)
 
         # First sketch a sample of the starts, then the neighbours of the worst ones so far.
-        for length_us, starts, before_deadlines in absences:
+        for length_us, starts, before_deadlines, after_orders in absences:
             sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
             has_room = len(starts) <= self._sketches and self._sketch.is_reliable
             count = self._sketches if has_room else self._sketches // KEY_SHARE
@@ -282,7 +286,7 @@ class _Search:
                 for key in _keys(harms.values(), [self._ranked]):
                     sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
                     sketch(beside_worst(starts, sizes))
-            unsure_us += self._unsure_us(starts)
+            unsure_us += self._unsure_us(starts) + self._unsure_us(after_orders)
         trusted_us = harms.keys() if self._sketch.is_reliable else set()
         return _Tried(harms, unsure_us, is_beyond_budget=bool(every_us - trusted_us))
 
@@ -295,7 +299,8 @@ class _Search:
             parties = {party for party in unserved if back_us[party] >= length_us}
             own = own_starts(self._instructions, parties, self._timing, length_us)
             ending = deadline_starts(self._instructions, own, self._timing, length_us)
-            yield _Absence(length_us, own, ending)
+            after = order_starts((us for _, us in self._orders), own, self._timing, length_us)
+            yield _Absence(length_us, own, ending, list(after))
 
     def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
         """Return the starts that become finalists whatever their sketches say.
