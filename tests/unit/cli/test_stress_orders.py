@@ -80,5 +80,17 @@ def test_an_outage_that_ends_while_an_order_is_in_force_is_tried(chainsim, tmp_p
     assert "Largest failure: at least 5.00 EUR. alder, from 00:13:30" in printed
 
 
+@pytest.mark.slow
+def test_a_maximum_is_an_estimate_if_any_of_its_outages_is_one(chainsim, tmp_path):
+    # Birch's worst outage meets the order and runs in full, but its later ones are screened.
+    back = {"pay": "2 EUR", "from": "birch", "to": "alder"}
+    steps = [(600, back), (900, {"freeze": "elm"}), (4500, PAYMENT)]
+    options = ("--targets", "alder,birch")
+    printed = stressed(chainsim, tmp_path, steps, *options)
+    assert re.search(r"birch [0-9:]+ ~2.00", printed)
+    assert re.search(r"alder [0-9:]+ 5.00", printed)  # a finding names this outage
+    assert "~" not in stressed(chainsim, tmp_path, steps, *options, "--full")
+
+
 def test_a_shortened_name_does_not_look_like_an_estimate():
     assert shortened([("Central Bank of Ceylon",)], 9) == [("Cent…ylon",)]

@@ -88,7 +88,7 @@ class Analysis:
         halts_us: dict[str, int] = {}
         for row in sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us)):
             if row.halt_us >= HALT_US:
-                target = self._target(row)
+                target = self.target(row)
                 halts_us[target] = max(min(row.halt_us, longest_us), halts_us.get(target, 0))
         has_money = any(row.money.totals for row in self.rows)
         self.findings: Final = Findings(
@@ -133,7 +133,7 @@ class Analysis:
         story = row.money.story
         doubled = story.recovery.doubled if story else None
         return Outage(
-            target=self._target(row),
+            target=self.target(row),
             is_city=self.ranking.outage(row).is_city,
             start=start,
             when=when,
@@ -171,7 +171,7 @@ class Analysis:
             return None
         return self.clock(row.point).moment(fault.at or 0)
 
-    def _target(self, row: RunRow) -> str:
+    def target(self, row: RunRow) -> str:
         """The name of a run's target: from the varied settings, or else from its fault."""
         case = self._cases[row.point]
         if name := case.name if self._names_remedy else case.target:
@@ -201,7 +201,7 @@ class Analysis:
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
         hours = self.scenario.calendar.hours
-        beyond_budget = [self._target(row) for row in rows if ranking.is_beyond_budget(row)]
+        beyond_budget = [self.target(row) for row in rows if ranking.is_beyond_budget(row)]
         return Scope(
             outages=len(rows),
             peaks=len(rows) - len(grid),
@@ -232,7 +232,7 @@ class Analysis:
         )
         worst_runs: dict[str, RunRow] = {}
         for row in filter(None, (quoted_runs.worst, *ranked)):
-            worst_runs.setdefault(self._target(row), row)
+            worst_runs.setdefault(self.target(row), row)
         # With several samples, find the most critical target of each.
         critical: dict[str, str | None] = {}
         for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
@@ -240,7 +240,7 @@ class Analysis:
             # If runs are ranked by hold-up, the top one may be too brief to matter. `hold_up` is
             # the largest one that lasts.
             worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
-            critical[self._sample(rows[0])] = self._target(worst) if worst else None
+            critical[self._sample(rows[0])] = self.target(worst) if worst else None
         return Section(
             asset=asset or next(iter(self.rows[0].money.assets), ""),
             worst=self._optional(quoted_runs.worst, asset),
@@ -264,7 +264,7 @@ class Analysis:
 
         largest: dict[str, RunRow] = {}
         for row in sorted(filter(failed, rows), key=failed, reverse=True):
-            largest.setdefault(self._target(row), row)
+            largest.setdefault(self.target(row), row)
         return tuple(self.outage(row, asset) for row in largest.values())
 
     def _optional(self, row: RunRow | None, asset: str) -> Outage | None:
@@ -305,8 +305,8 @@ class Analysis:
     def _equally_bad(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
         """The other targets that have an outage with at least 99 % of the ``harm`` of ``row``."""
         largest = harm(row)
-        targets = [self._target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
-        return tuple(target for target in dict.fromkeys(targets) if target != self._target(row))
+        targets = [self.target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
+        return tuple(target for target in dict.fromkeys(targets) if target != self.target(row))
 
     def _is_at_auction(self, row: RunRow) -> bool:
         times = auction_times(self.scenarios[row.point])

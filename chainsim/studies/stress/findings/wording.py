@@ -13,7 +13,7 @@ A stress test takes down each *target*, such as a city or a bank, at many *start
 from __future__ import annotations
 
 from collections import ChainMap
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final
 
 from msgspec.structs import replace
@@ -35,8 +35,12 @@ ESTIMATE: Final = "~"
 class Wording:
     """The sentences on one section of the findings."""
 
-    def __init__(self, findings: Findings, section: Section, money: Money) -> None:
-        """``money`` only formats amounts, so it can come from any of the runs."""
+    def __init__(
+        self, findings: Findings, section: Section, money: Money, screened: Collection[str] = ()
+    ) -> None:
+        """``money`` only formats amounts, so it can come from any of the runs. ``screened`` names
+        the targets of which some outage is only an estimate."""
+        self.screened: Final = screened
         self.findings: Final = findings
         self.section: Final = section
         self.money: Final = money
@@ -47,6 +51,20 @@ class Wording:
 
     def amount(self, minor: int | None) -> str:
         return "unknown" if minor is None else self.money.spoken(minor, self.section.asset)
+
+    def maximum(self, outage: Outage, *, is_failure: bool = False) -> Outage:
+        """A target's worst outage, or its largest failure, as a table marks it. A maximum over any
+        estimate is an estimate, unless a finding states it as the amount of that one outage."""
+        hold_up, failure = self.section.hold_up, self.section.failure
+        named: list[Outage | None]
+        if is_failure:
+            named = [failure.outage] if failure else []
+        elif self.findings.ranked_by == HELD_UP:
+            named = [hold_up.outage, hold_up.institution] if hold_up else []
+        else:
+            named = [self.section.worst]
+        is_estimate = outage.target in self.screened and outage not in named
+        return replace(outage, is_confirmed=False) if is_estimate else outage
 
     def figure(self, outage: Outage) -> str:
         """Format the ranking figure of one outage."""
@@ -154,7 +172,7 @@ class Wording:
         if held and failures:
             headings.append("largest failure")
         lines = []
-        for outage in outages:
+        for outage in map(self.maximum, outages):
             line = [outage.target, outage.when if outage.value or outage.value_failed else "-"]
             if has_own_figure and is_scaled and outage.value is not None and not outage.at_least:
                 line.append(number(outage.value, outage))
@@ -168,6 +186,7 @@ class Wording:
                     number(outage.value_failed, outage),
                 ]
                 if largest := failures.get(outage.target):
+                    largest = self.maximum(largest, is_failure=True)
                     line.append(f"{number(largest.value_failed, largest)} ({largest.when})")
                 elif failures:
                     line.append("-")
@@ -206,7 +225,9 @@ def wordings(analysis: Analysis) -> list[Wording]:
     # A run knows the unit of a series only if it settled some of it, so merge those of all runs.
     units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
     money = replace(analysis.rows[0].money, units=units)
-    return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
+    findings = analysis.findings
+    screened = {analysis.target(row) for row in analysis.rows if row.is_screened}
+    return [Wording(findings, section, money, screened) for section in findings.sections]
 
 
 def marked(amount: str, outage: Outage) -> str:

@@ -15,6 +15,8 @@ from collections.abc import Sequence
 from math import ceil
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.values import Outage
@@ -140,11 +142,12 @@ class Grid:
         elif worst.is_entry_node:
             name += " (entry node)"
         start = worst.when if self._badness(worst) > 0 else ""
-        overall = self._cell([worst])._replace(failed="", start=start)
+        overall = self._cell([self._wording.maximum(worst)])._replace(failed="", start=start)
         # "No failure" covers all of the target's outages, so it is an estimate if any run may be.
         zero = f"{ESTIMATE}0" if self._has_estimates else "0"
         failure = Cell("unknown" if worst.value_failed is None else zero)
         if largest := self._failures.get(worst.target):
+            largest = self._wording.maximum(largest, is_failure=True)
             number = marked(self._scale.number(largest.value_failed or 0), largest)
             if largest.is_beyond_budget:  # the search left out starts, which may be worse
                 number += " or more"
@@ -156,6 +159,8 @@ class Grid:
         """The cell for the worst of some outages. ``marked`` puts a sign before an estimate."""
         if not outages:
             return Cell("not run")
+        if not all(outage.is_confirmed for outage in outages):  # their maximum is an estimate
+            outages = [replace(outage, is_confirmed=False) for outage in outages]
         worst = max(outages, key=lambda outage: (self._badness(outage), outage.is_brief))
         shade = 100 * max(0, self._badness(worst)) // (self._range or 1)
         if self._metric.unit != "money" or worst.value is None:
