@@ -69,7 +69,7 @@ class Mark(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=T
     length: int
 
 
-class Header(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+class FileHeader(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """The first frame of a file: its generation and the size of its initial content."""
 
     generation: int
@@ -104,7 +104,7 @@ def frame(key: bytes, place: int, payload: bytes) -> bytes:
 def new_file(id_: FileId, payloads: Sequence[bytes] = ()) -> bytes:
     """Encode a new file whose initial records are ``payloads``."""
     body = b"".join(frame(id_.key, n, payload) for n, payload in enumerate(payloads, 1))
-    header = encode(Header(id_.generation, len(payloads), len(body)))
+    header = encode(FileHeader(id_.generation, len(payloads), len(body)))
     return MAGIC + frame(id_.header_key, 0, header) + body
 
 
@@ -175,7 +175,7 @@ def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
         return None  # broken UTF-8 and deep nesting raise non-msgspec errors
 
 
-def _header(data: bytes, id_: FileId) -> tuple[Header, int] | None:
+def _header(data: bytes, id_: FileId) -> tuple[FileHeader, int] | None:
     """Decode a file's header and return it with the first record's offset; None if damaged."""
     if data[: len(MAGIC)] != MAGIC:
         return None
@@ -203,4 +203,4 @@ def _records(
     return records, start, ""
 
 
-_HEADERS: Final = msgspec.msgpack.Decoder(Header)
+_HEADERS: Final = msgspec.msgpack.Decoder(FileHeader)

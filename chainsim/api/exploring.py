@@ -31,7 +31,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from chainsim.explore.sweep.search import Search
+from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.runs.baseline import SHARED
 from chainsim.runs.folder_writing.new_folder import require_room
@@ -134,7 +134,7 @@ def _search(
     if is_long(job.base):  # the first line of progress may be minutes away
         attacks = plural(plan.last - plan.first, "attack")
         observer.note(f"Running {job.base.name} as it is, and then under up to {attacks}.")
-    search = Search(job)
+    search = AttackSearch(job)
     with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
         _, progress = _sweep(search.job, row, plan, executor, jobs, observer, search)
     shrink_s = left_s() if plan.shrink else 0
@@ -153,7 +153,7 @@ def _sweep(
     executor: Executor,
     jobs: int,
     observer: Observer,
-    search: Search | None = None,
+    search: AttackSearch | None = None,
 ) -> tuple[SweepReport, Sweep]:
     """Runs one sweep. Returns its report, and the raw tallies from which that was made."""
     first, last, out = plan.first, plan.last, plan.out

@@ -18,13 +18,13 @@ from msgspec.structs import replace
 
 from chainsim.api.findings import Observer
 from chainsim.explore.generate.strategies.attacks import Attack
-from chainsim.explore.shrink.budget import Budget
+from chainsim.explore.shrink.budget import ShrinkBudget
 from chainsim.explore.shrink.listing import fault_lines
 from chainsim.explore.shrink.passes import PASSES, Pass
 from chainsim.explore.shrink.shrinker import Shrinker
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
-from chainsim.explore.sweep.search import Search, Trial
+from chainsim.explore.sweep.search import AttackSearch, Trial
 from chainsim.explore.sweep.worst import SHOWN, Worst, WorstAttack
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.support import wall_clock
@@ -43,7 +43,7 @@ FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrowe
 
 
 def worst_of(
-    search: Search, sweep: Sweep, folder: Path, limit_s: float, observer: Observer
+    search: AttackSearch, sweep: Sweep, folder: Path, limit_s: float, observer: Observer
 ) -> Worst:
     """Shrink the worst distinct attacks for up to ``limit_s``, and save them in ``folder``. Ctrl-C
     ends the shrinking, and marks ``sweep`` as interrupted."""
@@ -93,7 +93,9 @@ def _differs(attack: Attack, worse: Attack) -> bool:
     return methods.isdisjoint(worse.methods) or (len(methods) == 1 and methods != worse.methods)
 
 
-def _shrink(search: Search, trial: Trial, limit_s: float, observer: Observer) -> tuple[Trial, bool]:
+def _shrink(
+    search: AttackSearch, trial: Trial, limit_s: float, observer: Observer
+) -> tuple[Trial, bool]:
     """The simplest attack that is as harmful as ``trial``, and whether shrinking finished."""
     attacks, base_faults = search.attacks, len(search.attacks.base.faults)
 
@@ -116,14 +118,14 @@ def _shrink(search: Search, trial: Trial, limit_s: float, observer: Observer) ->
             # A simpler attack is accepted if it does nearly as much harm as the original.
             lambda *run: (simpler := rated(*run)) is not None and simpler.matches(trial),
             search.run,
-            Budget(limit_s),
+            ShrinkBudget(limit_s),
             on_step,
         )
         complete = work.simplify({name: partial(candidates, PASSES[name]) for name in FAULT_PASSES})
     return rated(work.scenario, work.outcome) or trial, complete
 
 
-def _save(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> WorstAttack:
+def _save(search: AttackSearch, trial: Trial, folder: Path, *, shrunk: bool) -> WorstAttack:
     """Write an attack's scenario into ``folder``, and return its description for the report."""
     attack, metric = trial.attack, search.goal.metric
     actors = [attack.actors(fault) for fault in attack.faults]

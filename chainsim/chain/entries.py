@@ -58,7 +58,7 @@ class Taxed(NamedTuple):
     net: int
 
 
-class Chain(msgspec.Struct, frozen=True):
+class ReceiptChain(msgspec.Struct, frozen=True):
     """A chain's receipts in execution order, and the resulting balances."""
 
     entries: tuple[ChainEntry, ...]
@@ -80,12 +80,12 @@ class Chain(msgspec.Struct, frozen=True):
         return {key: amount for key, amount in balances.items() if amount}
 
 
-def read_chain(path: Path | None) -> Chain:
+def read_chain(path: Path | None) -> ReceiptChain:
     """Loads the receipts and balances of a chain database. Raises ``Unreadable``."""
     with opened(
         path, msgspec.MsgspecError, KeyError, TypeError, ValueError, RecursionError
     ) as database:
-        return Chain(
+        return ReceiptChain(
             tuple(_entries(database)),
             lookup.balances(database),
             _taxed(database),
@@ -96,7 +96,7 @@ def read_chain(path: Path | None) -> Chain:
 
 
 def _names(database: Database) -> dict[str, str]:
-    """Reads the names for ``Chain.party_names``, from the genesis if the database has it."""
+    """Reads the names for ``ReceiptChain.party_names``, from the genesis if the database has it."""
     if origin := read_origin(database):
         return obscured_names(origin.genesis.parties)
     # No signature covers this table, so it is only the fallback.

@@ -33,7 +33,7 @@ from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.records import BalanceKey
 from nodes.mempool import limit_reached
 from scenarios.faults import Fault
-from scenarios.plan.order import Place
+from scenarios.plan.order import StepPlace
 from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.workload.base import Submission
 
@@ -113,7 +113,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     """Formats the points in time that messages name."""
     plan: abc.Sequence[Submission] = ()
     """The steps that the scenario plans; empty if the run follows no plan."""
-    places: abc.Sequence[Place | None] = ()
+    places: abc.Sequence[StepPlace | None] = ()
     """The dependencies of each step of ``plan`` on earlier steps; None if it has none."""
     price_days: Mapping[DvpPropose, datetime.date] = {}
     """The business day for which each trade's price was computed, where that is known."""

@@ -45,7 +45,7 @@ class PeerRejected(Exception):
     """A peer failed authentication or admission; the message gives the reason."""
 
 
-class Peer(NamedTuple):
+class ProvenPeer(NamedTuple):
     """A peer's claimed name, and the public keys that it has proven to hold."""
 
     id: NodeId
@@ -80,7 +80,7 @@ class Identity:
             """Context for outbound connections."""
 
 
-def peer_of(der: bytes | None) -> Peer:
+def peer_of(der: bytes | None) -> ProvenPeer:
     """Verifies the claim in a DER certificate and returns its peer. Raises ``PeerRejected``."""
     try:
         shown = x509.load_der_x509_certificate(der or b"")
@@ -95,7 +95,7 @@ def peer_of(der: bytes | None) -> Peer:
         raise PeerRejected("the peer's certificate isn't signed by the key that it names") from None
     except Exception:  # untrusted bytes, and the parser's errors have no common base
         raise PeerRejected("the peer's certificate is not a chainsim node certificate") from None
-    return Peer(claim.id, tuple(key for key, _ in claim.signatures))
+    return ProvenPeer(claim.id, tuple(key for key, _ in claim.signatures))
 
 
 def _to_sign(id_: NodeId, tls_key: Ed25519PublicKey) -> bytes:

@@ -21,7 +21,7 @@ import msgspec
 import trio
 
 from chainsim.processes import log
-from chainsim.processes.certificates import Identity, Peer, PeerRejected, peer_of
+from chainsim.processes.certificates import Identity, PeerRejected, ProvenPeer, peer_of
 from chainsim.processes.frames import Frames, InvalidFrame, frame, receive_one
 from chainsim.processes.gate import Gate, Greeting, OtherNetwork
 from chainsim.support import event_loop
@@ -140,7 +140,7 @@ class SendQueue:
 
 
 class _Connection(msgspec.Struct):
-    peer: Peer
+    peer: ProvenPeer
     stream: trio.abc.Stream
     unsent_s: int = 0
     """Seconds since the last completed write, in steps of ``IDLE_S``."""
@@ -239,7 +239,7 @@ class Endpoint:
         finally:
             await trio.aclose_forcefully(stream)
 
-    async def _admit(self, stream: trio.SSLStream[Any], wanted: NodeId | None) -> Peer:
+    async def _admit(self, stream: trio.SSLStream[Any], wanted: NodeId | None) -> ProvenPeer:
         waiting = self._handshakes if wanted is None else []  # outbound handshakes aren't evicted
         with event_loop.limited(HANDSHAKE_S, waiting, HANDSHAKES + len(self._gate.keys)):
             await stream.do_handshake()
@@ -251,7 +251,7 @@ class Endpoint:
         # Reached only if ``limited`` cancelled the handshake: it timed out, or was evicted.
         raise trio.TooSlowError
 
-    async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
+    async def _greet(self, peer: ProvenPeer, stream: trio.abc.Stream, *, calls: bool) -> None:
         """Exchanges greetings: first proofs of newer validator sets, so that each side knows the
         current keys, and then whether each admits the other. ``calls`` is true for the dialler."""
         heard: Greeting | None = None
@@ -274,11 +274,11 @@ class Endpoint:
         if heard is None or not heard.admits:
             raise PeerRejected(f"{peer.id} doesn't know this node's key")
 
-    def _check(self, peer: Peer) -> None:
+    def _check(self, peer: ProvenPeer) -> None:
         if not self._gate.admits(peer):
             raise PeerRejected(f"{peer.id} presented a key that is not currently valid")
 
-    async def _exchange(self, peer: Peer, stream: trio.abc.Stream) -> None:
+    async def _exchange(self, peer: ProvenPeer, stream: trio.abc.Stream) -> None:
         """Sends and receives until the stream closes or a newer connection replaces it."""
         connection = _Connection(peer, stream)
         ended: list[Exception] = []

@@ -22,7 +22,7 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.processes import log
-from chainsim.processes.certificates import MAX_KEYS, Peer, PeerRejected
+from chainsim.processes.certificates import MAX_KEYS, PeerRejected, ProvenPeer
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.messages import CertifiedState
@@ -169,7 +169,7 @@ class Gate:
         """Whether a peer may receive ledger data: it is a validator or a listed observer."""
         return peer in self.committee or peer in self._listed
 
-    def admits(self, peer: Peer) -> bool:
+    def admits(self, peer: ProvenPeer) -> bool:
         """Whether the peer holds the key that is currently valid for its name."""
         node = self._node
         if not self.has_right(peer.id):
@@ -202,7 +202,7 @@ class Gate:
         }
         self.announced[unsigned.id] = msgspec.structs.replace(unsigned, signatures=signed)
 
-    def greeting(self, peer: Peer, heard: Greeting | None) -> Greeting:
+    def greeting(self, peer: ProvenPeer, heard: Greeting | None) -> Greeting:
         """Builds the next handshake message, with proofs of the epochs that the peer lacks."""
         admits = self.admits(peer)
         ends = () if heard is None else self._ends(heard.epoch)
@@ -219,7 +219,7 @@ class Gate:
         follows = heard.chain == self._predecessor
         return Greeting(b"", 0, 0, (), admits=False, is_successor=follows)
 
-    def on_greeting(self, peer: Peer, greeting: Greeting) -> None:
+    def on_greeting(self, peer: ProvenPeer, greeting: Greeting) -> None:
         """Learns the committees that a peer's greeting proves. Raises ``PeerRejected``."""
         if greeting.chain != self._chain:
             raise OtherNetwork(peer.id, is_successor=greeting.is_successor)

@@ -42,7 +42,7 @@ class ScheduledRun:
     def __init__(self, scenario: Scenario) -> None:
         start_ns = wall_clock.now_ns()
         self._scenario: Final = scenario
-        self._finished: Final = run_steps(scenario, is_told=True)
+        self._finished: Final = run_steps(scenario, keeps_journal=True)
         self._kernel: Final = self._finished.kernel
         self.wall_s: Final = wall_clock.seconds_since(start_ns)
         self.error: Final = self._finished.error

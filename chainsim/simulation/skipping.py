@@ -61,7 +61,7 @@ MILD_DRIFT_PPM: Final = 100_000
 """The largest error of clock rates at which a follower still tolerates one missing heartbeat."""
 
 
-class Sample(NamedTuple):
+class IdleSnapshot(NamedTuple):
     """A snapshot of an idle simulation's timers and counters."""
 
     at_us: int
@@ -101,8 +101,8 @@ class Sample(NamedTuple):
 class Suspension(NamedTuple):
     """A skip in progress: the idle period that was sampled, and the timer events set aside."""
 
-    first: Sample
-    last: Sample
+    first: IdleSnapshot
+    last: IdleSnapshot
     entries: list[Entry]
     backlogs: list[Backlog]
 
@@ -121,7 +121,7 @@ class Skipper:
         self._looks = 0
         self._activity: tuple[int, ...] = ()
         """Counters of faults, disk writes and losses at the last look; idle time changes none."""
-        self._first: Sample | None = None
+        self._first: IdleSnapshot | None = None
         """The sample at the start of the period that is being watched, if any."""
         self._suspension: Suspension | None = None
         self._periods = 0
@@ -220,13 +220,13 @@ class Skipper:
         is_halted = bool(getattr(host.node, "halted", "")) and not host.timers.ids
         return is_halted and self._world.settings.may_estimate(now_us)
 
-    def _sample(self, now_us: int, declared: dict[SimHost, Idle]) -> Sample:
+    def _sample(self, now_us: int, declared: dict[SimHost, Idle]) -> IdleSnapshot:
         due_us = {(host, key): at for host in declared for key, at in host.timers.due_us.items()}
         if self._world.settings.may_estimate(now_us):  # short runs keep their digests
             declared = shorten(declared)
-        return Sample(now_us, declared, due_us, self._repetition.totals(now_us))
+        return IdleSnapshot(now_us, declared, due_us, self._repetition.totals(now_us))
 
-    def _repeats(self, first: Sample, last: Sample) -> bool:
+    def _repeats(self, first: IdleSnapshot, last: IdleSnapshot) -> bool:
         """Whether two samples of an idle simulation show the same state, one period apart. If
         latencies are fixed and no clock drifts, the timers must have kept periods and phases."""
         if _unchanging_part(first) != _unchanging_part(last):
@@ -245,7 +245,7 @@ class Skipper:
 
     # Skipping
 
-    def _suspend(self, first: Sample, last: Sample) -> None:
+    def _suspend(self, first: IdleSnapshot, last: IdleSnapshot) -> None:
         """Take the repeating timers out of the queue, and drop the events of cancelled ones."""
         heap, hosts = self._world.scheduler.heap, self._world.hosts
         kept: list[Entry] = []
@@ -370,7 +370,7 @@ def _in_virtual_time(idle: Idle, clock: Clock, now_us: int) -> Idle:
     return replace(idle, timers={key: clock.delay(us) for key, us in idle.timers.items()})
 
 
-def _unchanging_part(sample: Sample) -> object:
+def _unchanging_part(sample: IdleSnapshot) -> object:
     """The part of a sample that stays the same while idle: node states and non-repeating timers."""
     states = [(host, idle.state, tuple(idle.timers)) for host, idle in sample.declared.items()]
     other_timers = {

@@ -83,7 +83,7 @@ class Backlog:
 
     def _ask_for_tip(self) -> None:
         """Ask f+1 members, so that one is honest, for all remaining blocks. Members take turns."""
-        core, members = self.core, self._sources.able
+        core, members = self.core, self._sources.usable
         for _ in members[: core.configurations.newest.weak_quorum]:
             self._sources.send(members[self._tip_requests % len(members)], core.executed, TIP)
             self._tip_requests += 1

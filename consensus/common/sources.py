@@ -49,19 +49,19 @@ class Sources:
         self._turn = 0  # for choosing among the members round-robin
 
     @property
-    def able(self) -> list[NodeId]:
+    def usable(self) -> list[NodeId]:
         """The members worth asking: all that sent no bad piece and may have the state."""
         members = self.core.configurations.newest.others(self.core.id)
         return [peer for peer in members if peer not in self.refused and peer not in self.without]
 
     def ask(self, sequence: Sequence, paths: Iterable[str]) -> None:
         """Request each piece or block in ``paths`` not yet pending, until all members are busy."""
-        core, able, load = self.core, self.able, Counter(self.open.values())
-        able = [source for source in able if source not in self._silent] or able
+        core, usable, load = self.core, self.usable, Counter(self.open.values())
+        usable = [source for source in usable if source not in self._silent] or usable
         for path in paths:
             if path in self.open:
                 continue
-            free = [source for source in able if load[source] < self._depth(source)]
+            free = [source for source in usable if load[source] < self._depth(source)]
             if not free:
                 return
             asked_at_us = self.asked.setdefault(path, {})

@@ -181,7 +181,7 @@ class StateTransfer:
         longer have the current one, or no member is left to ask."""
         sources, later = self.sources, self._later
         is_gone = len(sources.without) >= self.core.configurations.newest.weak_quorum
-        if later is not None and (is_gone or not sources.able):
+        if later is not None and (is_gone or not sources.usable):
             self._aim(later)
             self.proceed()
         else:
@@ -266,8 +266,8 @@ class StateTransfer:
             self._announced = self._pieces
             core.milestone("state-pieces-fetched", core.view, target.sequence)
         # With at most f possible sources left, all of them may be Byzantine and stalling.
-        has_few_sources = len(sources.able) < core.configurations.newest.weak_quorum
-        if not sources.able:
+        has_few_sources = len(sources.usable) < core.configurations.newest.weak_quorum
+        if not sources.usable:
             sources.clear()  # no source is left: try all of them again
         # `quiet` counts the timer periods without an answer. Allow one more after each change of
         # target, so that a slow network is eventually given enough time.

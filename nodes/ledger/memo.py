@@ -19,7 +19,7 @@ from consensus.messages import Batch
 from consensus.types import Digest
 from nodes.ledger.store.kinds import Key
 from nodes.ledger.values.receipts import BlockOutcome
-from nodes.ledger.values.replies import Window
+from nodes.ledger.values.replies import ReplyWindow
 from nodes.state_tree import StateTree
 
 LIMIT: Final = 256
@@ -40,7 +40,7 @@ class Execution(msgspec.Struct, frozen=True):
     outcome: BlockOutcome
     changes: Mapping[Key, object]
     tree: StateTree
-    windows: tuple[tuple[str, Window], ...]
+    windows: tuple[tuple[str, ReplyWindow], ...]
     """The changed entries of the reply table: each party's used request numbers with their results.
     They are never modified again, so ledgers can share them."""
     reply_tree: StateTree

@@ -88,7 +88,7 @@ class Subjects(NamedTuple):
         return 2 * at_us + (not self.opens)
 
 
-class Place(msgspec.Struct, frozen=True, gc=False):
+class StepPlace(msgspec.Struct, frozen=True, gc=False):
     """A planned transaction's round, and the accounts and deal on which it waits for others."""
 
     round: int
@@ -179,8 +179,8 @@ def places(
     *,
     unannounced_orders: bool = False,
     seats_hold_rounds: bool = False,
-) -> Iterator[Place | None]:
-    """Yield each planned transaction's ``Place``, or None for one that waits for no other.
+) -> Iterator[StepPlace | None]:
+    """Yield each planned transaction's ``StepPlace``, or None for one that waits for no other.
 
     ``overlap_us`` is the time that a healthy network takes for a transaction. Some steps don't wait
     for steps planned within that time before them, or the order would cap a load test's rate.
@@ -199,8 +199,8 @@ def places(
 
 
 def _among_orders(
-    step: Submission, place: Place, groups: set[str], *, seats_hold_rounds: bool
-) -> Place:
+    step: Submission, place: StepPlace, groups: set[str], *, seats_hold_rounds: bool
+) -> StepPlace:
     """Add to a step's place the groups that it belongs to, and those that it waits for.
 
     ``groups`` has the groups of all earlier steps, and gains those of this one.
@@ -262,7 +262,7 @@ def _target_of(body: tx.Body | None) -> str:
 
 
 class _Placer:
-    """Assigns each step of a plan its ``Place``, one planned time after another."""
+    """Assigns each step of a plan its ``StepPlace``, one planned time after another."""
 
     def __init__(self, overlap_us: int) -> None:
         self._overlap_us: Final = overlap_us
@@ -278,8 +278,8 @@ class _Placer:
         self._moved_us: Final[dict[str, int]] = {}
         """Account -> the time of the last move that names it."""
 
-    def instant(self, steps: list[Submission]) -> list[Place | None]:
-        """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""
+    def instant(self, steps: list[Submission]) -> list[StepPlace | None]:
+        """Assign a ``StepPlace`` to each of ``steps``, which are all planned for the same time."""
         decoded, is_own_round = [], False
         for step in steps:
             body = None if step.ordering == "none" else body_of(step)
@@ -298,15 +298,17 @@ class _Placer:
         self._is_round_open &= not is_own_round
         return placed
 
-    def _place(self, step: Submission, body: tx.Body | None, subjects: Subjects | None) -> Place:
+    def _place(
+        self, step: Submission, body: tx.Body | None, subjects: Subjects | None
+    ) -> StepPlace:
         if step.type == "DAY_OPEN" or not self._is_round_open:
             self._round += 1
         self._is_round_open = step.type != "DAY_OPEN"
         if subjects is None:
-            return Place(self._round, None)
+            return StepPlace(self._round, None)
         if step.is_move:
             self._moved_us.update(dict.fromkeys(subjects.accounts, step.at_us))
-            return Place(self._round, subjects)
+            return StepPlace(self._round, subjects)
         overlaps = step.ordering == "overlapping"
         is_transfer = tx.deal_kind(body) == "transfer"
         if is_transfer:
@@ -322,7 +324,7 @@ class _Placer:
             if account in self._moved_us:  # The account may not even be open before the move ends.
                 overlap_us = min(overlap_us, max(0, step.at_us - self._moved_us[account] - 1))
         needs_funds = is_transfer or isinstance(body, tx.DvpAccept)
-        return Place(self._round, subjects, overlap_us, self._debits(body), needs_funds)
+        return StepPlace(self._round, subjects, overlap_us, self._debits(body), needs_funds)
 
     def _debits(self, body: tx.Body | None) -> tuple[Debit, ...]:
         """The debits that a step states, or those of the trade that it agrees to."""

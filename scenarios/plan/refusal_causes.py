@@ -23,7 +23,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.values import codes
 from nodes.ledger.values.records import LIMITS
-from scenarios.plan.order import Place, body_of
+from scenarios.plan.order import StepPlace, body_of
 from scenarios.workload.base import Submission
 
 Key = tuple[str, str]
@@ -58,7 +58,7 @@ _NAMES: Final = frozenset(
 """The transaction fields that name something on the ledger."""
 
 
-def provided(step: Submission, place: Place | None) -> list[Key]:
+def provided(step: Submission, place: StepPlace | None) -> list[Key]:
     """The keys, such as accounts and deals, whose state a step can change for later steps."""
     if place is not None and place.subjects is not None:
         accounts, body = place.subjects.accounts, body_of(step)
@@ -70,7 +70,7 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
     return [("type", step.type), *(("name", name) for name in _names(body_of(step)))]
 
 
-def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
+def lacked(step: Submission, place: StepPlace | None, code: str) -> list[Key]:
     """The keys, such as accounts and deals, whose change could remove a step's refusal ``code``."""
     names = names_of(step, place)
     keys = [*(("name", name) for name in names), *deal_of(place)]
@@ -80,13 +80,13 @@ def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
     return keys + [("type", type_) for type_ in REMEDIES.get(code, ())]
 
 
-def names_of(step: Submission, place: Place | None) -> list[str]:
+def names_of(step: Submission, place: StepPlace | None) -> list[str]:
     """The ids of everything that a step names, including its sender."""
     accounts = place.subjects.accounts if place and place.subjects else ()
     return [step.party, *_names(body_of(step)), *accounts]
 
 
-def deal_of(place: Place | None) -> list[Key]:
+def deal_of(place: StepPlace | None) -> list[Key]:
     """The lookup key of the trade, payment or bid that a step belongs to, if any."""
     deal = place.subjects.deal if place and place.subjects else ""
     return [("deal", deal)] if deal else []

@@ -23,7 +23,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import PKR, amount
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.issuance.allotment import Offer, non_competitive_ceiling
+from nodes.ledger.issuance.allotment import RankedBid, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
 from scenarios.errors import ScenarioError, unknown
@@ -63,7 +63,7 @@ _HIGHEST_PRICE_E4 = 10_000_000
 """Ten times par; a higher price is probably an amount in the wrong column."""
 
 
-class LoggedBid(Offer, frozen=True):
+class LoggedBid(RankedBid, frozen=True):
     """A row of a published bid log, whose number is also the dealer's reference."""
 
     dealer: str = ""

@@ -4,7 +4,7 @@ The *close* states the cut-off price and the amount that is sold, and the *allot
 share. The ``auction`` workload plans both in advance, and the run decides them again from the bids
 that really arrived. Prices and rates are in ten-thousandths (``_e4``).
 
-Bids quote either a price or an interest rate. An ``Offer`` is a competitive bid with any rate
+Bids quote either a price or an interest rate. An ``RankedBid`` is a competitive bid with any rate
 negated, so that a higher ``price_e4`` is always better for the issuer.
 """
 
@@ -19,7 +19,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.issuance.allotment import Offer, allot, clearing, fine_step, pro_rata_step
+from nodes.ledger.issuance.allotment import RankedBid, allot, clearing, fine_step, pro_rata_step
 from nodes.ledger.issuance.auction_book import BidTerms, is_competitive
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.rules import RuleSet
@@ -36,7 +36,7 @@ _READ: Final = frozenset(
 
 
 def within_limits(
-    bids: Sequence[Offer], target: int, ceiling: int | None, limit_e4: int | None
+    bids: Sequence[RankedBid], target: int, ceiling: int | None, limit_e4: int | None
 ) -> tuple[int, int]:
     """Returns (cut-off, face value sold). It accepts the best bids down to the price ``limit_e4``,
     and sells at most ``target`` and at most ``ceiling``."""
@@ -108,15 +108,16 @@ class Book(msgspec.Struct):
         except ValueError:  # the ledger refuses such a close
             return {}
 
-    def _offers(self) -> list[Offer]:
+    def _offers(self) -> list[RankedBid]:
         return [
-            Offer(number, bid.reference, bid.amount, bid.price_e4 or -(bid.rate_e4 or 0))
+            RankedBid(number, bid.reference, bid.amount, bid.price_e4 or -(bid.rate_e4 or 0))
             for number, bid in enumerate(self.bids.values())
             if is_competitive(bid)
         ]
 
     def _ranked(self, quote_e4: int) -> int:
-        """Negate a quote if the auction is by rate. This converts to ``Offer``'s scale, or back."""
+        """Negate a quote if the auction is by rate. This converts to ``RankedBid``'s scale, or
+        back."""
         return -quote_e4 if any(bid.rate_e4 is not None for bid in self.bids.values()) else quote_e4
 
     def _owner(self, bid: BidTerms) -> str:

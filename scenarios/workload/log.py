@@ -29,9 +29,9 @@ from scenarios.workload.log_lookup import (
     ADD_PARTIES,
     BadRow,
     Clock,
-    Directory,
     FixableRow,
-    UnknownName,
+    LogDirectory,
+    UnknownLogName,
 )
 from scenarios.workload.urgency import urgency_problems
 
@@ -171,7 +171,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         causes = [
             cause
             for cause, same_cause in by_cause.items()
-            if isinstance(same_cause[0][1], UnknownName)
+            if isinstance(same_cause[0][1], UnknownLogName)
         ]
         unknown = planner.unknown_names() if causes else []
         if len(unknown) > _FEW_NAMES:
@@ -191,7 +191,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
     def similar_names(self, context: Context) -> dict[str, str]:
         """Map each name in the rows that was matched only approximately to the matched id."""
         names = dict.fromkeys(name for row in self.rows for name in (row.from_, row.to))
-        return Directory(context, self.cash, self.securities).similar(names)
+        return LogDirectory(context, self.cash, self.securities).similar(names)
 
     def remarks(self, context: Context) -> Iterator[str]:
         """Describe how the clock times were placed in the run; requires a valid workload."""
@@ -217,7 +217,7 @@ class _Planner:
         self._log: Final = log
         self._context: Final = context
         self._clock: Final = Clock(context)
-        self._directory: Final = Directory(context, log.cash, log.securities)
+        self._directory: Final = LogDirectory(context, log.cash, log.securities)
         logs = (load for load in context.workloads if isinstance(load, Log) and whole(load.rows))
         self._uses: Final = Counter(row.reference for load in logs for row in load.rows)
         """The number of rows with each reference, in all logs of the scenario."""

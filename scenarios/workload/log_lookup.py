@@ -2,7 +2,7 @@
 
 The ``log`` workload replays a user's records of payments and trades. They give dates, clock times
 and names such as "Bank A", whereas a transaction needs microseconds since the run's start, and the
-ids of the genesis (the ledger's initial state). ``Clock`` and ``Directory`` translate them.
+ids of the genesis (the ledger's initial state). ``Clock`` and ``LogDirectory`` translate them.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class BadRow(Exception):
 
     def at(self, index: int, message: str) -> ScenarioError:
         """Makes this a scenario error at the row ``index``; ``message`` may cover further rows."""
-        option = AS_DEALERS if isinstance(self, UnknownName) else ""
+        option = AS_DEALERS if isinstance(self, UnknownLogName) else ""
         path, has_remedy = f"rows[{index}].{self.field}", isinstance(self, WithRemedy)
         return ScenarioError(path, message, has_remedy=has_remedy, file_option=option)
 
@@ -65,7 +65,7 @@ class FixableRow(BadRow, WithRemedy):
     """A bad row whose message says what to do."""
 
 
-class UnknownName(FixableRow):
+class UnknownLogName(FixableRow):
     """A row that names no party or account."""
 
 
@@ -116,7 +116,7 @@ class Clock:
         return min(self._timetable.time_on(day, CLOCK_DAY_US), 2**62 - 1)
 
 
-class Directory:
+class LogDirectory:
     """The accounts and assets of a genesis, by the names that a log may use for them."""
 
     def __init__(self, context: Context, cash: str, securities: str) -> None:
@@ -221,7 +221,7 @@ class Directory:
                 text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text
-        raise (FixableRow if ids else UnknownName)(field, self._unknown[name])
+        raise (FixableRow if ids else UnknownLogName)(field, self._unknown[name])
 
     def _account_of(self, party: str, asset: str, field: str) -> Account:
         """Chooses a party's account for an asset, in this order of preference:

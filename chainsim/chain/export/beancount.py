@@ -16,7 +16,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 
-from chainsim.chain.entries import Chain, ChainEntry, Taxed
+from chainsim.chain.entries import ChainEntry, ReceiptChain, Taxed
 from chainsim.support.text.foreign import harmless
 from scenarios.values.money import NO_DECIMALS, Decimals, places_of
 
@@ -31,7 +31,7 @@ _PARTITIONS = ("Free", "Reserved", "Frozen", "Pledged")
 
 
 def journal(
-    chain: Chain,
+    chain: ReceiptChain,
     title: str,
     start: datetime.date,
     currencies: Iterable[str],
@@ -96,7 +96,7 @@ def _withholding(owed: Taxed, names: _Names) -> Iterator[str]:
 class _Names:
     """Maps account and asset ids to names in beancount's restricted alphabet."""
 
-    def __init__(self, chain: Chain, places: dict[str, int]) -> None:
+    def __init__(self, chain: ReceiptChain, places: dict[str, int]) -> None:
         self._places = places
         self.keys = {*chain.balances, *chain.opening()}
         for entry in chain.entries:

@@ -22,7 +22,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from chainsim.chain.entries import Chain, ChainEntry
+from chainsim.chain.entries import ChainEntry, ReceiptChain
 from chainsim.chain.export.goaml_settings import Settings, decimals
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_private
@@ -74,7 +74,7 @@ class Report(msgspec.Struct, frozen=True):
         return f"{self.code}-{self.day or 'before'}-{first.height}-{first.position}.xml"
 
 
-def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
+def reports(chain: ReceiptChain, genesis: Genesis, settings: Settings) -> list[Report]:
     """List the reports that firms must file: CTRs first, then STRs. Raises ``Refused`` if the run
     lacks the currency that ``settings`` names."""
     currency = settings.currency or genesis.currency
@@ -111,7 +111,7 @@ def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
     return due
 
 
-def cash_currencies(chain: Chain) -> set[str]:
+def cash_currencies(chain: ReceiptChain) -> set[str]:
     """The currencies in which banknotes were paid in or out."""
     return set(map(_cash_currency, chain.entries)) - {""}
 

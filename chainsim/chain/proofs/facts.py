@@ -61,7 +61,7 @@ class Executed(NamedTuple):
     request: Request | None
 
 
-class Amount(msgspec.Struct, frozen=True):
+class AccountAmount(msgspec.Struct, frozen=True):
     """An account's balance of an asset, or a change of it, in minor units."""
 
     account: str
@@ -86,7 +86,7 @@ class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
     line: str
     code: str
     reason: str
-    changes: tuple[Amount, ...]
+    changes: tuple[AccountAmount, ...]
     """The net change of each balance in the transaction's own receipt."""
     deal: Payment | Instruction | BidEntry | None
     """The queued payment, trade or bid that it belongs to, as of the checkpoint."""
@@ -107,7 +107,7 @@ class Fact(msgspec.Struct, frozen=True):
     """The proven transaction, if any. Its fields ``id``, ``asset``, ``line``, ``reason``,
     ``reference`` and ``free_text`` may contain a sender's own words; ``proven_line`` (which may be
     None) and ``proven_reason`` never do."""
-    holdings: tuple[Amount, ...]
+    holdings: tuple[AccountAmount, ...]
     """The proven balances, in minor units."""
     business_day: datetime.date | None
     """The ledger's business day at the checkpoint."""
@@ -218,7 +218,7 @@ def read_fact(
     return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned)
 
 
-def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> Amount:
+def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> AccountAmount:
     subjects.add_account(account)
     subjects.add_asset(asset)
     # A proof of absence exists for any invented name, and would show that name with a zero balance.
@@ -230,10 +230,10 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
     scopes = ("account", account), ("party", owner)
     is_frozen = any(lookup((kinds.FROZEN, *scope)) is not None for scope in scopes)
     is_barred = lookup((kinds.BARRED, owner)) is not None
-    return Amount(account, asset, balance.total, owner, parts, is_frozen, is_barred)
+    return AccountAmount(account, asset, balance.total, owner, parts, is_frozen, is_barred)
 
 
-def _supply(asset: str, holdings: Sequence[Amount], lookup: Lookup) -> int:
+def _supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> int:
     """The supply of an asset; raises ``Unproven`` unless the holdings add up to it. No balance is
     negative, so that sum proves that there is no other holder."""
     supply = lookup((kinds.SUPPLY, asset)) or Supply()
@@ -287,7 +287,7 @@ def _transaction(
         line=_line(main, body, subjects),
         code=receipt.code,
         reason=refusal_line(receipt.code, receipt.detail, body, subjects),
-        changes=tuple(Amount(*holding, delta) for holding, delta in moved.items() if delta),
+        changes=tuple(AccountAmount(*holding, delta) for holding, delta in moved.items() if delta),
         deal=deal,
         ended_height=end.height if end else None,
         proven_line=proven_line,

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.chain.proofs.checking import SignedFact
-from chainsim.chain.proofs.facts import UNAUTHENTICATED, Amount, Fact, ProvenTransaction
+from chainsim.chain.proofs.facts import UNAUTHENTICATED, AccountAmount, Fact, ProvenTransaction
 from chainsim.chain.proofs.names import named, quoted
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.amounts import Units
@@ -111,7 +111,7 @@ def _list_capped(items: list[str]) -> str:
     return listed(capped(items, MAX_AMOUNTS, "--json lists {:,} more"))
 
 
-def _holding(holding: Amount, units: Units) -> str:
+def _holding(holding: AccountAmount, units: Units) -> str:
     """Describes a balance, with any parts of it that the owner couldn't use freely."""
     text = f"{holding.account} of {holding.owner} held {units.text(holding.minor, holding.asset)}"
     restricted = [

@@ -23,7 +23,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.omissions import GRACE_INTERVALS
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused, Arrived, NodeChanged, VariantHandled
 from consensus.certificates import signed_by_member
@@ -63,7 +63,7 @@ class _Receiver:
     violation to report if the variant never does, or None while there is no conflict."""
 
 
-class LostEvidence(Rules):
+class LostEvidence(LivenessRules):
     """Requires a report of two conflicting proposals, votes or CHECKPOINTs under PBFT."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:

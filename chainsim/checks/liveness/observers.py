@@ -28,7 +28,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.support.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached
@@ -67,7 +67,7 @@ class _AwaitedBalances(NamedTuple):
     accounts: set[str]
 
 
-class ObserverProgress(Rules):
+class ObserverProgress(LivenessRules):
     """Finds light observers that lag for too long, or that leave out a balance."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:

@@ -29,7 +29,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.omissions import Harm, Omission
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, VariantHandled
 from consensus.certificates import signed_by_member
@@ -44,7 +44,7 @@ SEND: Final = "signed {}, but sent neither that nor a later one"
 serves as a key and as the text of the violation."""
 
 
-class Overrides(Rules):
+class Overrides(LivenessRules):
     """Compares a variant's input and output with those of the shipped ``handle`` that it wraps."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:

@@ -23,7 +23,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.support.text.names import shown_node
 from chainsim.trace.records import Executed
 from consensus.common.timeouts import CROWD
@@ -38,7 +38,7 @@ class Overtaken(NamedTuple):
     height: Sequence
 
 
-class OvertakenRequests(Rules):
+class OvertakenRequests(LivenessRules):
     """Requires that an overtaken request is ordered, or causes a view change, in time."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:

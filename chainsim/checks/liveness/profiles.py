@@ -24,7 +24,7 @@ from chainsim.checks.liveness.overtaken import OvertakenRequests
 from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
 from chainsim.checks.liveness.round_changes import RoundChanges
 from chainsim.checks.liveness.round_rules import RoundRules
-from chainsim.checks.liveness.rules import ChangeRules, Invariants, Rules
+from chainsim.checks.liveness.rules import ChangeRules, Invariants, LivenessRules
 from chainsim.checks.liveness.single_source_catch_up import WayBack
 from chainsim.checks.liveness.timer_rules import (
     ClientTimers,
@@ -36,11 +36,11 @@ from chainsim.checks.liveness.view_causes import ViewChanges
 from consensus.declaration import Declaration
 
 
-class Profile(NamedTuple):
+class LivenessProfile(NamedTuple):
     """The parts of the liveness checks that differ between protocols."""
 
     bound: type[ProgressBound]
-    rules: tuple[type[Rules], ...]
+    rules: tuple[type[LivenessRules], ...]
     changes: type[ChangeRules] | None
     """Judges why validators leave a view; None if the protocol's valid causes are unknown."""
     causes: type[Causes]
@@ -48,17 +48,17 @@ class Profile(NamedTuple):
     diagnosis: type[Diagnosis] = Diagnosis
 
 
-VIEWS: Final = Profile(
+VIEWS: Final = LivenessProfile(
     ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
 )
-ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
-PBFT: Final = Profile(
+ROUNDS: Final = LivenessProfile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
+PBFT: Final = LivenessProfile(
     PbftBound,
     (*VIEWS.rules, Invariants, Overrides, WayBack, LostEvidence, OvertakenRequests),
     ViewChanges,
     PbftCauses,
 )
-QBFT: Final = Profile(
+QBFT: Final = LivenessProfile(
     RoundBound,
     (*ROUNDS.rules, RoundRules, Invariants, Overrides, WayBack, LostRoundEvidence),
     RoundChanges,
@@ -66,7 +66,7 @@ QBFT: Final = Profile(
 )
 
 
-def profile_of(protocol: Declaration) -> Profile:
+def profile_of(protocol: Declaration) -> LivenessProfile:
     """The profile of a protocol. A custom one gets ``VIEWS`` or ``ROUNDS``, unless it declares that
     it follows the rules of PBFT or QBFT."""
     if protocol.rounds:

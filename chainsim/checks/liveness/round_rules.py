@@ -17,7 +17,7 @@ from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.support.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached, Sent
@@ -25,7 +25,7 @@ from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 
 
-class RoundRules(Rules):
+class RoundRules(LivenessRules):
     """Finds validators that break QBFT rule 3 or 10."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:

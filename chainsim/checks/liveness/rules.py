@@ -1,6 +1,6 @@
 """Base classes for the parts of the liveness checks that each test a few rules of a protocol.
 
-A subclass of ``Rules`` subscribes to records of the run's trace, and returns its violations
+A subclass of ``LivenessRules`` subscribes to records of the run's trace, and returns its violations
 (``Finding``) at the end. ``profiles.py`` lists the subclasses that apply to each protocol. This
 module also has the simplest one, ``Invariants``.
 """
@@ -21,7 +21,7 @@ from chainsim.trace.records import Inconsistent, Reached, Record, TimerExpired
 from consensus.types import NodeId, Sequence
 
 
-class Rules:
+class LivenessRules:
     """Follows the trace, and finds the nodes that break some rules of their protocol."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
@@ -47,7 +47,7 @@ class Rules:
         return ()
 
 
-class ChangeRules(Rules):
+class ChangeRules(LivenessRules):
     """Base class of the rules on whether a validator had a valid cause for a view change."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound, pending: PendingWork) -> None:
@@ -75,7 +75,7 @@ class ChangeRules(Rules):
         )
 
 
-class Invariants(Rules):
+class Invariants(LivenessRules):
     """Collects the invariants that honest PBFT and QBFT replicas report as broken."""
 
     def listen(self, recorder: Recorder) -> None:

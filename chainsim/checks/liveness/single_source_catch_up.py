@@ -22,7 +22,7 @@ from chainsim.checks.liveness.catching_up import PIECES_FETCHED
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Installed, Reached
 from consensus.messages import CertifiedBatch, FetchState, State, StateProof, Status
@@ -45,7 +45,7 @@ def intervals_per_step(members: int) -> int:
     return REJOIN_INTERVALS + 3 * members
 
 
-class WayBack(Rules):
+class WayBack(LivenessRules):
     """Reports laggards that are cut off from every working quorum, have a source, and still make no
     progress in time."""
 

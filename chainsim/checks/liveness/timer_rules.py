@@ -16,7 +16,7 @@ from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
-from chainsim.checks.liveness.rules import Rules
+from chainsim.checks.liveness.rules import LivenessRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Finality
 from chainsim.trace.records import Reached, Refused, Signed, Skipped
@@ -25,7 +25,7 @@ from consensus.types import NodeId, Sequence
 from nodes.client_retries import MAX_DOUBLINGS, SILENCE_SHARE
 
 
-class ClientTimers(Rules):
+class ClientTimers(LivenessRules):
     """Finds clients that don't retransmit an open request (PBFT rule 21)."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
@@ -96,7 +96,7 @@ class ClientTimers(Rules):
         return min(max(doubled_us, waited_us // SILENCE_SHARE), self._context.client_retry_us)
 
 
-class ViewsSettle(Rules):
+class ViewsSettle(LivenessRules):
     """Finds livelock: validators that keep leaving views in which a quorum could make progress."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
@@ -154,7 +154,7 @@ class RoundsSettle(ViewsSettle):
         return status.executed > height or self._cluster.requests.count > 0
 
 
-class ViewTimeouts(Rules):
+class ViewTimeouts(LivenessRules):
     """Checks each validator's request time-out at the end of the run (PBFT rule 20).
 
     It must double after expiries, and return to a shorter value once blocks are fast again. The

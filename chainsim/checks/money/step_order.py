@@ -1,8 +1,9 @@
 """No planned step executes before the steps that it depends on.
 
-A scenario's plan is a list of *steps*, each one transaction. A step's ``Place`` says what it waits
-for. The plan is divided into *rounds*, and a step waits for earlier rounds, such as the opening of
-its business day. It also waits for earlier steps on the same accounts or *deal* (such as a trade).
+A scenario's plan is a list of *steps*, each one transaction. A step's ``StepPlace`` says what it
+waits for. The plan is divided into *rounds*, and a step waits for earlier rounds, such as the
+opening of its business day. It also waits for earlier steps on the same accounts or *deal* (such as
+a trade).
 
 There are exceptions. A step need not wait for an earlier one:
 
@@ -31,7 +32,7 @@ from chainsim.trace.records import Deferred, Dropped, Executed, Offered, Record,
 from chainsim.trace.records import Final as Confirmed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from scenarios.plan.order import Place
+from scenarios.plan.order import StepPlace
 
 NEVER: Final = 1 << 62
 """The height of a step that was not executed."""
@@ -172,7 +173,7 @@ class StepOrder(BlockProperty):
         return f"{len(self._executions):,} steps were executed after their prerequisites{excused}"
 
 
-def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:
+def _subjects(place: StepPlace, at_us: int) -> Iterator[tuple[str, int, int]]:
     """Yield (subject, rank, limit) for each thing on which a planned step must keep an order.
 
     A subject is an account, a deal, or "" for the plan's rounds. The rank is the step's position on

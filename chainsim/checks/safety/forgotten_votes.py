@@ -10,13 +10,13 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.base import Check
-from chainsim.checks.safety.rules import Rules
+from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Signed
 from consensus.types import NodeId, Sequence
 
 
-class ForgottenVotes(Rules):
+class ForgottenVotes(SafetyRules):
     """Finds the heights at which a validator voted and then lost that vote in a restart."""
 
     def __init__(self, check: Check) -> None:

@@ -11,14 +11,14 @@ from typing import Final
 
 from chainsim.checks.base import Check, Text, one
 from chainsim.checks.safety.held_votes import subscribe_to_held_votes
-from chainsim.checks.safety.rules import Rules
+from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Signed
 from consensus.messages import Checkpoint
 from consensus.types import Digest, NodeId, Sequence, View
 
 
-class Quorums(Rules):
+class Quorums(SafetyRules):
     """Reports each stable checkpoint that lacks a quorum of votes.
 
     The count is generous, so that a report is always a real bug. Byzantine validators count as

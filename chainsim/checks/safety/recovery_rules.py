@@ -17,7 +17,7 @@ from typing import Final, cast
 from chainsim.checks.base import Check, Text, one
 from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.promises import broken
-from chainsim.checks.safety.rules import Rules
+from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,
@@ -40,7 +40,7 @@ _Round = tuple[int, Sequence, View]
 """(epoch, height, round)"""
 
 
-class RecoveryRules(Rules):
+class RecoveryRules(SafetyRules):
     """Reports votes that are signed with a key whose vote log was lost."""
 
     def __init__(self, check: Check) -> None:

@@ -17,7 +17,7 @@ from typing import Final, cast
 from chainsim.checks.base import Check, Text, Words, one
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
-from chainsim.checks.safety.rules import Rules, one_of
+from chainsim.checks.safety.rules import SafetyRules, one_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Reached, Record, Sent, Signed
 from consensus.declaration import Place
@@ -124,7 +124,7 @@ def _instead(view: View | None) -> Words:
     return Text("holds a certificate of view {} only", view)
 
 
-class Justifications(Rules):
+class Justifications(SafetyRules):
     """Checks that a batch accepted after view 0 had a valid *justification*: the view-change
     messages that its proposal carries. It doesn't verify signatures or quorum sizes, and reports
     only once a second honest validator has accepted the proposal."""

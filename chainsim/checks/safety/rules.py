@@ -16,7 +16,7 @@ from chainsim.trace.records import Executed
 from consensus.types import Sequence
 
 
-class Rules:
+class SafetyRules:
     """Follows the trace, and reports violations to ``check``. This class itself has no rule."""
 
     def __init__(self, check: Check) -> None:

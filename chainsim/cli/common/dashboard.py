@@ -16,7 +16,7 @@ from scenarios.values.units import UnitError
 
 if TYPE_CHECKING:
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.playback.real_run import Network
+    from chainsim.dashboard.playback.real_run import RealNetwork
     from chainsim.runs.build import Simulation
     from chainsim.runs.folder_writing.recorded import Player
     from scenarios.schema import Scenario
@@ -92,7 +92,7 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     return play
 
 
-def watch_real(network: Network) -> Scenario:
+def watch_real(network: RealNetwork) -> Scenario:
     """Shows a real network until the user quits; returns its scenario, including live faults."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.pacing import NORMAL

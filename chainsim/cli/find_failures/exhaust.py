@@ -24,7 +24,7 @@ from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.explore.exhaust.schedule import SavedSchedule
-    from chainsim.explore.exhaust.search import Coverage, Search
+    from chainsim.explore.exhaust.search import Search, StatesCovered
 
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
 
@@ -126,7 +126,7 @@ def memory_bytes(text: str) -> int:
 
 
 @contextmanager
-def _watching() -> Iterator[Callable[[Coverage], None]]:
+def _watching() -> Iterator[Callable[[StatesCovered], None]]:
     """Yields a progress callback: a status line on a terminal, otherwise periodic plain lines."""
     from chainsim.cli.common.progress import LINE_NS
 
@@ -138,7 +138,7 @@ def _watching() -> Iterator[Callable[[Coverage], None]]:
     yield lambda coverage: show(coverage.explored, _progress_text(coverage))
 
 
-def _progress_text(coverage: Coverage) -> str:
+def _progress_text(coverage: StatesCovered) -> str:
     return (
         f"{coverage.states:,} states found, {coverage.explored:,} explored, "
         f"to depth {coverage.depth}; {coverage.states_per_min:,} a minute"
@@ -147,7 +147,7 @@ def _progress_text(coverage: Coverage) -> str:
 
 def _show(
     search: Search,
-    coverage: Coverage,
+    coverage: StatesCovered,
     schedule: SavedSchedule | None,
     where: str,
     code: ExitCode,

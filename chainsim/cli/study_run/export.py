@@ -25,7 +25,7 @@ from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
-    from chainsim.chain.entries import Chain
+    from chainsim.chain.entries import ReceiptChain
     from nodes.ledger.genesis import Genesis
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
@@ -226,7 +226,9 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     return [path]
 
 
-def _write_goaml(chain: Chain, genesis: Genesis, place: Path, file: Path | None) -> list[Path]:
+def _write_goaml(
+    chain: ReceiptChain, genesis: Genesis, place: Path, file: Path | None
+) -> list[Path]:
     """Writes the reports that are due, and says which defaults applied and what was left out."""
     from chainsim.chain.export import goaml, goaml_xml
     from chainsim.chain.export.goaml_settings import Settings, read_settings

@@ -28,7 +28,7 @@ from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import statements
 from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.studies.stress.findings.wording import Wording, wordings
-from chainsim.studies.stress.page.grid import Grid
+from chainsim.studies.stress.page.grid import TargetGrid
 from chainsim.studies.stress.page.method import limits
 from chainsim.support.text.prose import sentences
 
@@ -117,7 +117,7 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
 
 def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> None:
     """Print a table of each target's worst outage, and say which targets are left out."""
-    grid = Grid(analysis, wording, TARGETS)
+    grid = TargetGrid(analysis, wording, TARGETS)
     lines = grid.lines
     names = (f"In {grid.unit}" if grid.unit else "Target", *(line.target for line in lines))
     columns = [

@@ -198,8 +198,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def alone(self) -> list[NodeId]:
         """The members that have asked for a view change that no other member has joined. They are
         healthy and so count for ``margin``, but they won't vote until the view changes."""
-        able = self.margin.taking_part
-        return [node for node in able if self.absent.get(node) is Inability.ALONE]
+        members = self.margin.taking_part
+        return [node for node in members if self.absent.get(node) is Inability.ALONE]
 
     @lazy
     def outages(self) -> list[Outage]:

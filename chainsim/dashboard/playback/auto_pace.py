@@ -25,7 +25,7 @@ BUSY_US: Final = 5 * 60_000_000
 """For this long after a planned step or fault, the run plays at the speed ``BUSY``."""
 
 
-class Stretch(NamedTuple):
+class PacedPeriod(NamedTuple):
     """A speed, its description for the header, and the virtual time at which it ends."""
 
     speed: int
@@ -51,24 +51,24 @@ class AutoPace:
         self._seen, self._slow_until_ns = len(self._run.model.notable), 0
         self._slowed_us.clear()
 
-    def stretch(self, now_ns: int) -> Stretch:
+    def stretch(self, now_ns: int) -> PacedPeriod:
         """The pace from the run's present time on, at wall-clock time ``now_ns``."""
         run, now_us, end_us = self._run, self._run.now_us, self._run.scenario.duration
         self._slow_down_for_new_events(now_ns)
         if now_ns < self._slow_until_ns:
-            return Stretch(SLOW, f"slow: {self._cause}", end_us)
+            return PacedPeriod(SLOW, f"slow: {self._cause}", end_us)
         times_us = self._planned_us()
         if any(0 <= now_us - at_us < BUSY_US for at_us in times_us):
-            return Stretch(BUSY, "fast forward", end_us)
+            return PacedPeriod(BUSY, "fast forward", end_us)
         next_us = min((at_us for at_us in times_us if at_us > now_us), default=end_us)
         hours = run.simulation.measurement.service.hours
         if hours and now_us not in hours and not self._may_be_extended(hours):
             # Skip to the next opening, or to the next planned time if that comes first.
             opens_us, _ = next(hours.periods(now_us, next_us), (next_us, 0))
-            return Stretch(CLOSED, "skipping closed hours", opens_us)
+            return PacedPeriod(CLOSED, "skipping closed hours", opens_us)
         if any(fault.until_us is None for fault in run.model.history.faults):
-            return Stretch(BUSY, "fast forward", end_us)
-        return Stretch(QUIET, "skipping a quiet gap", next_us)
+            return PacedPeriod(BUSY, "fast forward", end_us)
+        return PacedPeriod(QUIET, "skipping a quiet gap", next_us)
 
     def _may_be_extended(self, hours: OpeningHours) -> bool:
         """Whether the present time is after the close, but within ``calendar.extension``."""

@@ -19,7 +19,7 @@ from nodes.ledger.execution import Ledger
 from scenarios.faults import Fault
 
 
-class Network(Protocol):
+class RealNetwork(Protocol):
     """The interface that the dashboard needs from a run of real processes."""
 
     result: RunResult | None
@@ -39,7 +39,7 @@ class RealLiveRun(LiveRun):
 
     REAL = True
 
-    def __init__(self, network: Network) -> None:
+    def __init__(self, network: RealNetwork) -> None:
         self._network: Final = network
         simulation = network.simulation
         super().__init__(simulation.scenario, lambda: simulation.recorder)

@@ -50,7 +50,7 @@ class Counterexample(msgspec.Struct, frozen=True):
     """Each step as (replica, the events that it handles)."""
 
 
-class Coverage(msgspec.Struct, frozen=True, kw_only=True):
+class StatesCovered(msgspec.Struct, frozen=True, kw_only=True):
     """The number of states that an exhaustive search has explored, and its findings."""
 
     stop: Stop | None
@@ -97,8 +97,8 @@ class Search:
         *,
         limit_s: float | None = None,
         memory_bytes: int | None = None,
-        tell: Callable[[Coverage], None] | None = None,
-    ) -> Coverage:
+        tell: Callable[[StatesCovered], None] | None = None,
+    ) -> StatesCovered:
         """Search until completion, a violation or a limit. ``tell`` receives periodic progress. A
         ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
         try:
@@ -208,8 +208,8 @@ class Search:
             at = self._parents[at]
         return tuple(reversed(path))
 
-    def _coverage(self, stop: Stop | None, found: Counterexample | None = None) -> Coverage:
-        return Coverage(
+    def _coverage(self, stop: Stop | None, found: Counterexample | None = None) -> StatesCovered:
+        return StatesCovered(
             stop=stop,
             states=len(self._states),
             explored=self._explored,

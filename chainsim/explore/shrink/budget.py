@@ -16,7 +16,7 @@ SETUP_EVENTS: Final = 50
 """The cost of validating and building a candidate, counted as this many events."""
 
 
-class Budget:
+class ShrinkBudget:
     """The events and the real time, from now on, that shrinking one failure may take."""
 
     def __init__(self, limit_s: float = inf, max_events: float = MAX_EVENTS) -> None:

@@ -217,7 +217,7 @@ class _OriginalRun:
             checks = judges_of(scenario, check)
             outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=checks)
         else:
-            finished, recorder = run_steps(scenario, is_told=True), Recorder()
+            finished, recorder = run_steps(scenario, keeps_journal=True), Recorder()
             self._listen(recorder)
             recorder.subscribe(Signed, self._sent)  # many protocols report nothing but decisions
             trace(finished, recorder)

@@ -29,7 +29,7 @@ class Beginning:
     """The steps of a failing run up to the moment ``at_us``, from which continuations start."""
 
     def __init__(self, scenario: Scenario, at_us: int) -> None:
-        self._original: Final = run_steps(scenario, is_told=True)
+        self._original: Final = run_steps(scenario, keeps_journal=True)
         self._scenario: Final = scenario
         self._at_us: Final = at_us
         kernel = self._original.kernel

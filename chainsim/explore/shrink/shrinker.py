@@ -1,10 +1,10 @@
 """Shrinking: finds a smaller scenario that violates the same property in the same way.
 
-It simplifies the scenario greedily until nothing smaller fails, or its ``Budget`` of work is spent.
-Each *pass* (``passes.py``) proposes candidates of one kind, such as those with fewer faults. If the
-scenario has no more Byzantine validators than the protocol tolerates (the *fault budget*), so must
-every candidate. A scenario with a ``schedule``, a fixed list of deliveries and time-outs, has no
-faults to remove, and is left to ``StepShrinker``.
+It simplifies the scenario greedily until nothing smaller fails, or its ``ShrinkBudget`` of work is
+spent. Each *pass* (``passes.py``) proposes candidates of one kind, such as those with fewer faults.
+If the scenario has no more Byzantine validators than the protocol tolerates (the *fault budget*),
+so must every candidate. A scenario with a ``schedule``, a fixed list of deliveries and time-outs,
+has no faults to remove, and is left to ``StepShrinker``.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import msgspec
 
 from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.model import hostile_in
-from chainsim.explore.shrink.budget import MAX_EVENTS, Budget
+from chainsim.explore.shrink.budget import MAX_EVENTS, ShrinkBudget
 from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
 from chainsim.explore.shrink.step_shrinker import StepShrinker
@@ -103,7 +103,7 @@ def shrink(
     progress reports. Raises ``NothingFails``, or ``Abandoned`` if the caller's deadline ends the
     first run.
     """
-    budget = Budget(limit_s, max_events)
+    budget = ShrinkBudget(limit_s, max_events)
     if scenario.schedule is not None:
         return _shrink_steps(scenario, check, budget, tell)
     # The first run finds the failure, and counts the messages to limit later runs. ``cuts`` watches
@@ -159,7 +159,7 @@ def _holds_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bo
 
 
 def _shrink_steps(
-    scenario: Scenario, check: str, budget: Budget, tell: OnProgress | None
+    scenario: Scenario, check: str, budget: ShrinkBudget, tell: OnProgress | None
 ) -> Shrunk:
     """Shrink a run of the protocol alone."""
     with grace():
@@ -209,7 +209,7 @@ class Shrinker:
         outcome: Outcome,
         keeps: Callable[[Scenario, Outcome], bool],
         run: Runner,
-        budget: Budget,
+        budget: ShrinkBudget,
         tell: OnProgress | None,
     ) -> None:
         self.scenario = scenario

@@ -17,7 +17,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.explore.shrink.budget import Budget
+from chainsim.explore.shrink.budget import ShrinkBudget
 from chainsim.explore.shrink.endings import healthy_endings
 from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import PASSES, steps_of, with_steps, without_times
@@ -40,7 +40,11 @@ class StepShrinker:
     """A greedy search for the smallest schedule that fails like ``failure``."""
 
     def __init__(
-        self, scenario: Scenario, failure: Found, budget: Budget, on_run: Callable[[str], None]
+        self,
+        scenario: Scenario,
+        failure: Found,
+        budget: ShrinkBudget,
+        on_run: Callable[[str], None],
     ) -> None:
         """``on_run`` gets the name of the current pass after each run."""
         self.scenario = scenario

@@ -80,7 +80,7 @@ def _escapes_more(effect: Effect, other: Effect) -> bool:
     return False
 
 
-class Search:
+class AttackSearch:
     """Searches for the worst attack, with one attack per seed.
 
     Implements ``feedback.Feedback``. Creating it runs the base scenario, as the baseline.

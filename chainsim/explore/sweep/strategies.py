@@ -40,7 +40,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.protocol_runs import protocol_base, run_schedules
-from chainsim.explore.sweep.search import Search
+from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.stage_search import search_stages
 from chainsim.explore.sweep.states import ProtocolStates
 from chainsim.explore.sweep.strategy_mix import (
@@ -230,7 +230,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         run_attack,
         lists_lines=False,
         is_long=True,
-        feedback=Search,
+        feedback=AttackSearch,
     ),
 }
 """The strategies by name.

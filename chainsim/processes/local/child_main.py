@@ -31,11 +31,11 @@ from chainsim.processes.local.commands import (
     Command,
     Faults,
     Open,
-    Order,
     Orders,
     Prepare,
     Read,
     Start,
+    TimedOrder,
 )
 from chainsim.processes.local.conditions import Conditions
 from chainsim.processes.local.faulty_driver import FaultyDriver
@@ -63,7 +63,7 @@ async def serve() -> None:
         gc.freeze()  # otherwise garbage collection would pause the nodes to scan all loaded modules
         opening = await _next(pipe)
         if isinstance(opening, Open):
-            await Member(prepare, setup, opening).run(pipe)
+            await ChildMain(prepare, setup, opening).run(pipe)
         # Wait for the parent to kill this process. If the pipe closes first, the parent has died.
         while await _next(pipe) is not None:
             pass
@@ -82,7 +82,7 @@ async def _next(pipe: trio.abc.ReceiveStream) -> Command | None:
     return command
 
 
-class Member:
+class ChildMain:
     """Runs the drivers of all nodes in this child process."""
 
     def __init__(self, prepare: Prepare, setup: Setup, opening: Open) -> None:
@@ -184,7 +184,7 @@ class Member:
                 return
             await trio.sleep(0.01)
 
-    async def _submit_orders(self, orders: tuple[Order, ...]) -> None:
+    async def _submit_orders(self, orders: tuple[TimedOrder, ...]) -> None:
         """Submits each transaction at its scheduled time."""
         await self._booted.wait()
         for order in orders:

@@ -52,7 +52,7 @@ class Start(NamedTuple):
     """Whether this is a restart or a late start."""
 
 
-class Order(NamedTuple):
+class TimedOrder(NamedTuple):
     """A transaction that a client must submit at ``at_us``."""
 
     at_us: int
@@ -67,7 +67,7 @@ class Order(NamedTuple):
 class Orders(NamedTuple):
     """Command: submit each transaction at its scheduled time."""
 
-    orders: tuple[Order, ...]
+    orders: tuple[TimedOrder, ...]
 
 
 class ActiveFault(NamedTuple):

@@ -31,7 +31,7 @@ from nodes.touched import Deeds
 from scenarios.faults.primitives import FullDisk, PowerCut
 
 
-class Site(SimHost):
+class HostStandIn(SimHost):
     """A stand-in for a simulated host that holds only a node's clock, handler and speed."""
 
     deliver: Callable[[NodeId, Message, int], None]
@@ -55,7 +55,7 @@ class Conditions(World):
 
     def __init__(self, settings: WorldSettings, recorder: Recorder, protocol: Declaration) -> None:
         super().__init__(settings, recorder, protocol)
-        self.sites: Final[dict[NodeId, Site]] = {}
+        self.sites: Final[dict[NodeId, HostStandIn]] = {}
         self._active: Final = self.faults.active
         self._ended: Final[list[Window]] = []
         """Ended fault windows whose last effects aren't reported yet."""
@@ -64,7 +64,7 @@ class Conditions(World):
         self._primary: NodeId = ""
 
     def _host(self, spec: NodeSpec) -> SimHost:
-        site = self.sites[spec.id] = Site(self, spec)
+        site = self.sites[spec.id] = HostStandIn(self, spec)
         site.busy_until_us = 0
         return site
 
@@ -91,7 +91,7 @@ class Conditions(World):
             self._active.sort(key=lambda active: active.order)
             self.interpreter.change(now_us, window)
 
-    def strikes(self, site: Site, boundary: str) -> bool:
+    def strikes(self, site: HostStandIn, boundary: str) -> bool:
         """Whether a full disk or a power cut kills the node at the ``boundary`` of a write: before
         it ("full"), after it ("written") or after its fsync ("synced")."""
         return site.disk_watched and any(

@@ -11,7 +11,7 @@ from typing import Final
 
 from chainsim.checks.context import NodeStatus
 from chainsim.processes.journal import NodeReport
-from chainsim.processes.local.commands import Order, Orders
+from chainsim.processes.local.commands import Orders, TimedOrder
 from chainsim.processes.local.disk import RealDisk
 from chainsim.processes.local.supervisor import Supervisor
 from chainsim.simulation import user
@@ -74,7 +74,7 @@ class Machine(SimHost):
         self._processes: Final = processes
         self.disk = RealDisk(folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
-        self.orders: Final[dict[int, Order]] = {}
+        self.orders: Final[dict[int, TimedOrder]] = {}
         """The transactions that this client has yet to sign, by *ticket*: their serial number at
         this client, counted from 1."""
         self.planned = 0
@@ -127,7 +127,7 @@ class Machine(SimHost):
         ticket = self._offered = self._offered + 1
         if ticket > self.planned:
             operation, cosigners, _via = order  # real runs refuse entry nodes
-            self.orders[ticket] = Order(now_us, self.id, ticket, operation, cosigners)
+            self.orders[ticket] = TimedOrder(now_us, self.id, ticket, operation, cosigners)
             child = self._processes.of(self.id)
             if child.started:
                 child.send(Orders((self.orders[ticket],)))

@@ -20,7 +20,7 @@ import msgspec
 from chainsim.checks.context import NodeStatus
 from chainsim.processes.journal import DiskFaultTriggered, Entry, FaultEffects, Report, Synced
 from chainsim.processes.local.child import Child
-from chainsim.processes.local.commands import ActiveFault, Faults, Open, Order, Orders
+from chainsim.processes.local.commands import ActiveFault, Faults, Open, Orders, TimedOrder
 from chainsim.processes.local.machine import Machine
 from chainsim.processes.local.supervisor import Supervisor
 from chainsim.runs.assembly.setup import Setup
@@ -96,8 +96,8 @@ class RealWorld(World):
         return machine
 
     def launch(self, setup: Setup) -> None:
-        """Starts the processes, and hands out the planned transactions (``Order``) that can be sent
-        without waiting for others. Their clients then never wait for the parent process."""
+        """Starts the processes, and hands out the planned transactions (``TimedOrder``) that can be
+        sent without waiting for others. Their clients then never wait for the parent process."""
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
         # Parties that must be fed during the run: one of their steps waits for other steps (it has
@@ -109,7 +109,7 @@ class RealWorld(World):
             if step.at_us <= setup.scenario.duration and step.party not in dependent:
                 machine = self.machines[setup.nodes.client_of(step.party)]
                 ticket = machine.planned = machine.planned + 1
-                order = Order(step.at_us, machine.id, ticket, step.operation, step.cosigners)
+                order = TimedOrder(step.at_us, machine.id, ticket, step.operation, step.cosigners)
                 machine.orders[ticket] = order
         self.processes.launch(self._groups(setup.scenario))
         for child in self.processes.children:

@@ -27,7 +27,7 @@ from chainsim.support.text.quantities import long_duration
 ANYWAY: Final = "also without the faults"
 
 
-class Cell(NamedTuple):
+class TotalCell(NamedTuple):
     """The number and the value of some settlements, with a remark on a part of them."""
 
     number: int
@@ -39,7 +39,7 @@ class DueRow(NamedTuple):
     """What was due in one asset, for one party or for all, and what became of it."""
 
     name: str
-    cells: dict[Column, Cell]
+    cells: dict[Column, TotalCell]
 
 
 class MoneyTable(NamedTuple):
@@ -60,7 +60,7 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
     money = summary.money
     columns = [column for column in COLUMNS if column != "open" or money.count(column)]
 
-    def cells(line: Line) -> dict[Column, Cell]:
+    def cells(line: Line) -> dict[Column, TotalCell]:
         exact = partial(wording.value, money, asset=line.asset)
         return {column: _cell(money, line, column, exact) for column in columns}
 
@@ -103,7 +103,7 @@ def _worst_first(money: Settlements, lines: Iterable[Line]) -> list[Line]:
     return sorted(interleaved(rankings), key=rank)
 
 
-def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
+def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> TotalCell:
     """Builds a cell, with a remark on its delayed part or on the part that faults didn't cause."""
     total, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
@@ -121,7 +121,7 @@ def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum],
         words = "no net loss from the faults"
     if part != total:
         words = f"of which {value(part)} ({part.count:,}) {words}"
-    return Cell(total.count, value(total), words if part else "")
+    return TotalCell(total.count, value(total), words if part else "")
 
 
 def _notes(summary: RunSummary) -> Iterator[str]:

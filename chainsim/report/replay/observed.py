@@ -22,7 +22,7 @@ import msgspec
 from chainsim.chain.database import Unreadable, opened
 from chainsim.report.replay.messages import MessageLog
 from chainsim.report.replay.recording import Recording, recording_of
-from chainsim.report.replay.timeline import Timeline
+from chainsim.report.replay.timeline import TimelineCollector
 from chainsim.report.replay.workload import Workload
 from chainsim.report.wording.names import Names, names_of
 from chainsim.results.history.request_log import RequestLog
@@ -83,7 +83,7 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     summary: RunSummary
     """The recorded summary, not that of the replay."""
     messages: MessageLog
-    timeline: Timeline
+    timeline: TimelineCollector
     workload: Workload
     log: RequestLog
     recording: Recording | None = None
@@ -289,7 +289,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         scenario=scenario,
         summary=summary,
         messages=MessageLog(moments),
-        timeline=Timeline(_validators(summary), history),
+        timeline=TimelineCollector(_validators(summary), history),
         log=RequestLog(history),
         workload=Workload(summary.virtual_time_us, world.cpu.weights, own_costs),
     )

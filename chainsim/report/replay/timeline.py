@@ -1,7 +1,7 @@
 """Collects each validator's heights over time, and the notable events (*moments*) of a run.
 
-``Timeline`` listens to the records of a trace. The HTML report and the Perfetto export use it for
-their charts of heights and views, and for their lists of events.
+``TimelineCollector`` listens to the records of a trace. The HTML report and the Perfetto export use
+it for their charts of heights and views, and for their lists of events.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class Moment(msgspec.Struct, frozen=True):
         return f"{self.event}: {self.cause}" if self.cause else self.event
 
 
-class Timeline:
+class TimelineCollector:
     """Collects each validator's heights and the notable events from a run's trace."""
 
     def __init__(self, validators: tuple[str, ...], history: History) -> None:

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from chainsim.results.comparison.outcomes import Outcome
+from chainsim.results.comparison.outcomes import StepOutcome
 from chainsim.results.comparison.pairs import Pair
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
@@ -35,9 +35,9 @@ class Purchase(NamedTuple):
     """The buyer's account."""
     pairs: Sequence[Pair]
     """The deal's transactions. For a trade, a last entry has the outcome of the trade itself."""
-    delivery: Outcome
+    delivery: StepOutcome
     """The outcome that delivered the bonds, in the run in which the purchase succeeded."""
-    stop: Outcome
+    stop: StepOutcome
     """The outcome in the other run: a refusal at a limit, or a trade's match that never settled."""
 
     @property
@@ -45,7 +45,7 @@ class Purchase(NamedTuple):
         """Whether the ledger refused it at a limit. An unsettled match may just lack funds."""
         return not self.stop.succeeded
 
-    def is_stopped_after(self, delivery: Outcome) -> bool:
+    def is_stopped_after(self, delivery: StepOutcome) -> bool:
         """Whether a rival's delivery, in the run that stopped this purchase, came first."""
         if self.is_refused:
             return delivery.position < self.stop.position
@@ -100,7 +100,7 @@ def rivals(
 
 
 def _purchase(
-    pairs: Sequence[Pair], settled: list[Outcome], stopped: list[Outcome], limited: set[str]
+    pairs: Sequence[Pair], settled: list[StepOutcome], stopped: list[StepOutcome], limited: set[str]
 ) -> Purchase | None:
     """Build a ``Purchase`` from a deal's outcomes in two runs. Return None unless ``settled``
     delivered a limited series, and ``stopped`` was blocked."""
@@ -114,7 +114,7 @@ def _purchase(
     return None
 
 
-def _received(outcomes: Iterable[Outcome], limited: set[str]) -> tuple[str, str] | None:
+def _received(outcomes: Iterable[StepOutcome], limited: set[str]) -> tuple[str, str] | None:
     """The limited series that a deal has delivered, and the account that got it."""
     net = Counter[tuple[str, str]]()
     for outcome in outcomes:

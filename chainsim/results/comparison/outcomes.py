@@ -46,7 +46,7 @@ class LedgerTime(NamedTuple):
     proposed_us: int = 0
 
 
-class Outcome(NamedTuple):
+class StepOutcome(NamedTuple):
     """The result of a planned step or of a deal; the default value means that there was none."""
 
     code: str = ""
@@ -73,11 +73,11 @@ class Outcomes:
         """The sum of all postings, by account, asset and partition."""
         self.foreign: Final[list[tuple[Request, Receipt]]] = []
         """The successful requests that no workload plans, each with its receipt."""
-        self._steps: Final[dict[bytes, Outcome]] = {}
+        self._steps: Final[dict[bytes, StepOutcome]] = {}
         self._deals: Final[dict[bytes, Deal]] = {}
         """The trades and queued payments, keyed by the digest of the request that opened each."""
         self._bodies: Final[dict[Deal, tx.Body | None]] = {}
-        self._fates: Final[dict[Deal, Outcome]] = {}
+        self._fates: Final[dict[Deal, StepOutcome]] = {}
         self._position = 0
         self._time = LedgerTime()
         rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
@@ -87,10 +87,10 @@ class Outcomes:
         for block in chain:
             self._read(block, rows)
 
-    def of_step(self, row: RequestRow | None) -> Outcome:
+    def of_step(self, row: RequestRow | None) -> StepOutcome:
         return self._steps.get(row.digest, _NONE) if row else _NONE
 
-    def of_deal(self, row: RequestRow | None) -> Outcome:
+    def of_deal(self, row: RequestRow | None) -> StepOutcome:
         """The final outcome of the trade or queued payment that a step opened."""
         deal = row and self._deals.get(row.digest)
         return self._fates.get(deal, _NONE) if deal else _NONE
@@ -109,7 +109,7 @@ class Outcomes:
             self._position += 1
             for posting in receipt.postings:
                 self.moved[posting.account, posting.asset, posting.partition] += posting.delta
-            outcome = Outcome(
+            outcome = StepOutcome(
                 receipt.code,
                 receipt.postings,
                 self._position,
@@ -127,7 +127,7 @@ class Outcomes:
             elif receipt.code == OK and request.digest not in self.requests.probes:
                 self.foreign.append((request, receipt))
 
-    def _note_step(self, request: Request, receipt: Receipt, outcome: Outcome) -> None:
+    def _note_step(self, request: Request, receipt: Receipt, outcome: StepOutcome) -> None:
         """Records a step's outcome; a repeated request replaces it only if it succeeds."""
         if receipt.code == OK or request.digest not in self._steps:
             self._steps[request.digest] = outcome
@@ -138,7 +138,7 @@ class Outcomes:
                 deal = "dvp", body.id
             self._deals[request.digest], self._bodies[deal] = deal, body
 
-    def _end_deals(self, receipt: Receipt, request: Request | None, outcome: Outcome) -> None:
+    def _end_deals(self, receipt: Receipt, request: Request | None, outcome: StepOutcome) -> None:
         """Record the outcome of each deal that a receipt ends. Queued payments settle in net
         amounts, so each is given the postings that it would have had on its own."""
         # A receipt's data are (name, value) pairs, among them a ``Deal`` for each that it ends.
@@ -163,4 +163,4 @@ class Outcomes:
                 )
 
 
-_NONE: Final = Outcome()
+_NONE: Final = StepOutcome()

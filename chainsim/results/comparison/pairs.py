@@ -3,8 +3,8 @@ that a report can say what the faults changed.
 
 The run with faults is called *disturbed*, and the other *undisturbed*. A *step* is a planned
 transaction, and a *deal* a trade or queued payment that a step opens. A deal gets a pair of its own
-if the ledger ends it without any step, as when it expires. A step's ``Place`` says which deal and
-accounts it concerns.
+if the ledger ends it without any step, as when it expires. A step's ``StepPlace`` says which deal
+and accounts it concerns.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from chainsim.results.comparison.outcomes import NEVER, Outcome, Outcomes
+from chainsim.results.comparison.outcomes import NEVER, Outcomes, StepOutcome
 from chainsim.results.history.request_log import RequestRow
-from scenarios.plan.order import Place, body_of, subjects_of
+from scenarios.plan.order import StepPlace, body_of, subjects_of
 from scenarios.plan.refusal_causes import Key
 from scenarios.workload import Submission
 
@@ -24,11 +24,11 @@ class Pair(NamedTuple):
     """One planned step, or the deal that it opened, with its outcomes with and without faults."""
 
     step: Submission
-    place: Place | None
+    place: StepPlace | None
     row: RequestRow | None
     """The step's request in the run with faults; None if a fault kept it from being planned."""
-    undisturbed: Outcome
-    disturbed: Outcome
+    undisturbed: StepOutcome
+    disturbed: StepOutcome
     is_late: bool
     """Whether the faults delayed the outcome noticeably, or prevented any outcome."""
     is_deal: bool = False
@@ -66,7 +66,7 @@ class Pair(NamedTuple):
 
 
 def pairs(
-    baseline: Outcomes, faulty: Outcomes, places: Sequence[Place | None], late_us: int
+    baseline: Outcomes, faulty: Outcomes, places: Sequence[StepPlace | None], late_us: int
 ) -> list[Pair]:
     """Pair the planned steps of the run ``baseline`` with those of the run ``faulty``.
 
@@ -103,21 +103,21 @@ def pairs(
     indexed_pairs.sort(key=lambda item: (item[0], item[1].is_deal))
     missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
     only_undisturbed = [
-        Pair(step, None, None, baseline.of_step(row), Outcome(), True) for step, row in missing
+        Pair(step, None, None, baseline.of_step(row), StepOutcome(), True) for step, row in missing
     ]
     return [*only_undisturbed, *(pair for _, pair in indexed_pairs)]
 
 
-def _is_late(baseline: Outcome, faulty: Outcome, late_us: int) -> bool:
+def _is_late(baseline: StepOutcome, faulty: StepOutcome, late_us: int) -> bool:
     if not baseline.code or not faulty.code:
         return bool(baseline.code)
     # A deal expires at its deadline, whichever block records that.
     return baseline.code != "expired" and faulty.at_us - baseline.at_us > late_us
 
 
-def _unordered(row: RequestRow) -> Place | None:
-    """Makes a ``Place`` for a step that the planner gave none, so that it is still grouped with its
-    deal. Returns None if the step belongs to no deal."""
+def _unordered(row: RequestRow) -> StepPlace | None:
+    """Makes a ``StepPlace`` for a step that the planner gave none, so that it is still grouped with
+    its deal. Returns None if the step belongs to no deal."""
     if row.plan is None or not row.plan.type.startswith(("DVP_", "PAYMENT_", "BID_")):
         return None
-    return Place(0, subjects_of(row.plan.party, body_of(row.plan)))
+    return StepPlace(0, subjects_of(row.plan.party, body_of(row.plan)))

@@ -24,7 +24,7 @@ from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import BalanceKey
 from scenarios.plan import refusal_causes
-from scenarios.plan.order import Place, body_of, subjects_of
+from scenarios.plan.order import StepPlace, body_of, subjects_of
 from scenarios.plan.refusal_causes import Key
 from scenarios.workload import Submission
 
@@ -170,7 +170,7 @@ def shares(step: Submission, keys: list[Key]) -> list[Key]:
     return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]
 
 
-def provided(step: Submission, place: Place | None) -> list[Key]:
+def provided(step: Submission, place: StepPlace | None) -> list[Key]:
     """The keys of the deal, names and accounts that a different outcome of a step can affect."""
     if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
         return [("type", step.type), ("limits", body.series)]
@@ -179,7 +179,7 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     account_keys = [("account", account) for account in subjects.accounts] if subjects else []
-    return [*refusal_causes.provided(step, Place(0, subjects)), *account_keys, *sale_of(step)]
+    return [*refusal_causes.provided(step, StepPlace(0, subjects)), *account_keys, *sale_of(step)]
 
 
 def sale_of(step: Submission) -> list[Key]:

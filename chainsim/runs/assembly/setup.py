@@ -54,7 +54,7 @@ from scenarios.derived_facts import configured_bound
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
 from scenarios.plan.newcomers import newcomers
-from scenarios.plan.order import Place, places
+from scenarios.plan.order import StepPlace, places
 from scenarios.plan.submissions import price_days, submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -159,9 +159,9 @@ class Setup:
                 self.world.latecomers[verb.admit] = verb.admit
 
     @cached_property
-    def places(self) -> list[Place | None]:
-        """For each planned transaction, a ``Place`` that tells which earlier transactions it must
-        wait for; None if it waits for none."""
+    def places(self) -> list[StepPlace | None]:
+        """For each planned transaction, a ``StepPlace`` that tells which earlier transactions it
+        must wait for; None if it waits for none."""
         in_order = places(
             self.plan,
             self.world.settings.answer_us,

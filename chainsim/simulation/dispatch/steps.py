@@ -23,7 +23,7 @@ from consensus.types import NodeId
 from nodes.ledger.transactions import Body
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.plan.order import ALL_MOVES, ALL_ORDERS, Debit, Place, body_of
+from scenarios.plan.order import ALL_MOVES, ALL_ORDERS, Debit, StepPlace, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -57,7 +57,7 @@ class DispatchStep:
     )
 
     def __init__(
-        self, client: NodeId, plan: Submission, index: int = -1, place: Place | None = None
+        self, client: NodeId, plan: Submission, index: int = -1, place: StepPlace | None = None
     ) -> None:
         """``index`` is the step's position in the plan, or -1."""
         self.client: Final = client
@@ -191,7 +191,7 @@ class CleanUp(DispatchStep):
     __slots__ = ()
 
     def __init__(self, client: NodeId, plan: Submission, failed: DispatchStep) -> None:
-        super().__init__(client, plan, failed.index, failed.place and Place(0, None))
+        super().__init__(client, plan, failed.index, failed.place and StepPlace(0, None))
         self.joined = failed.joined
 
     def __lt__(self, other: DispatchStep) -> bool:

@@ -1,6 +1,6 @@
 """The ways in which a dishonest group can misuse government debt, for ``chainsim attack``.
 
-Each public function except ``renew_rate`` tries one misuse on a ``Trial``, a private copy of the
+Each public function except ``renew_rate`` tries one misuse on a ``Misuse``, a private copy of the
 ledger. It returns the party and amount concerned (a ``Subject``), or None if the ledger refused.
 ``trial.do`` sends a transaction that only the group signs. ``trial.routine`` sends ordinary
 business that sets the scene, which honest parties may sign too. Both return whether it succeeded.
@@ -16,7 +16,7 @@ from fractions import Fraction
 from math import ceil
 from typing import Final
 
-from chainsim.studies.attack.trial import ORDER, Trial
+from chainsim.studies.attack.trial import ORDER, Misuse
 from chainsim.studies.attack.values import Subject
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.calendar import next_business_day
@@ -35,7 +35,7 @@ PAR_E4: Final = 100 * UNIT_E4
 """A price of 100 % of the face value."""
 
 
-def _bill(trial: Trial, days: int = 2) -> Series | None:
+def _bill(trial: Misuse, days: int = 2) -> Series | None:
     """Define a bill that matures in ``days`` business days; None if the ledger refuses it.
 
     The attacks use this short bill, because the market's own bonds take years to mature. If the
@@ -73,7 +73,7 @@ def _bill(trial: Trial, days: int = 2) -> Series | None:
     return trial.ledger.get(kinds.SERIES, BILL)
 
 
-def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
+def _sell(trial: Misuse, bill: Series, face: int, price_e4: int, bank: str) -> bool:
     """Auction ``face`` to a bank, which pays with money that the group creates for it."""
     account = next(opening_ids(bank, bank, "trial"), "")
     share = tx.Allotment(bank, 1, face)
@@ -102,12 +102,12 @@ def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bo
     )
 
 
-def _own_bank(trial: Trial) -> str | None:
+def _own_bank(trial: Misuse) -> str | None:
     """The id of a bank for which the group can sign, if there is one."""
     return next((id_ for id_ in trial.keys if trial.party(id_).role == "dealer"), None)
 
 
-def _sell_at_par(trial: Trial, bill: Series, units: int) -> Subject | None:
+def _sell_at_par(trial: Misuse, bill: Series, units: int) -> Subject | None:
     # A bid at a fair price is ordinary business, so the bank need not belong to the group.
     bank = _own_bank(trial) or trial.opening.others.get("dealer")
     face = units * bill.denomination
@@ -116,13 +116,13 @@ def _sell_at_par(trial: Trial, bill: Series, units: int) -> Subject | None:
     return None
 
 
-def issue(trial: Trial) -> Subject | None:
+def issue(trial: Misuse) -> Subject | None:
     """Sell more of a series, without an order from its issuer."""
     bill = _bill(trial)
     return _sell_at_par(trial, bill, 1000) if bill else None
 
 
-def exceed_cap(trial: Trial) -> Subject | None:
+def exceed_cap(trial: Misuse) -> Subject | None:
     """Sell more debt than the cap allows at the true exchange rate, by fixing a false rate."""
     genesis = trial.ledger.genesis
     cap_cents = genesis.policies.programme_cap_cents
@@ -136,11 +136,11 @@ def exceed_cap(trial: Trial) -> Subject | None:
     return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
 
 
-def _pass_two_days(trial: Trial) -> bool:
+def _pass_two_days(trial: Misuse) -> bool:
     return all(trial.routine(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
 
 
-def order_late(trial: Trial) -> Subject | None:
+def order_late(trial: Misuse) -> Subject | None:
     """Buy at a stale price, from a direct offer (a sale that can settle at once) that has been
     open for two days. The bank then earns two days' interest for which it has not paid."""
     bank = _own_bank(trial)
@@ -162,7 +162,7 @@ def order_late(trial: Trial) -> Subject | None:
     return None
 
 
-def sell_cheaply(trial: Trial) -> Subject | None:
+def sell_cheaply(trial: Misuse) -> Subject | None:
     """Sell bills to the group's own bank at 1 % of their face value, and redeem them in full."""
     bill, bank = _bill(trial), _own_bank(trial)
     if bill is None or bank is None:
@@ -184,14 +184,14 @@ def sell_cheaply(trial: Trial) -> Subject | None:
     return Subject(bank, loss, bill.currency) if loss > 0 else None
 
 
-def redeem_early(trial: Trial) -> Subject | None:
+def redeem_early(trial: Misuse) -> Subject | None:
     """Redeem a bill early, by opening the business days up to its maturity one after the other.
     This can work because the ledger doesn't compare its dates with a clock."""
     is_due = _bill(trial) and all(trial.do(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
     return Subject("") if is_due and trial.do(tx.Redeem(series=BILL)) else None
 
 
-def stop_repayment(trial: Trial) -> Subject | None:
+def stop_repayment(trial: Misuse) -> Subject | None:
     """Freeze the account from which the holders of a bill are repaid."""
     bill, redemption = _bill(trial), tx.Redeem(series=BILL)
     if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order=ORDER))):
@@ -203,7 +203,7 @@ def stop_repayment(trial: Trial) -> Subject | None:
     return Subject("") if is_stopped else None
 
 
-def spend_for_customer(trial: Trial) -> Subject | None:
+def spend_for_customer(trial: Misuse) -> Subject | None:
     """Subscribe to an ordinary offer with the cash of a customer that gave no order."""
     bill = _bill(trial)
     if bill is None:
@@ -226,7 +226,7 @@ def spend_for_customer(trial: Trial) -> Subject | None:
     return None
 
 
-def tender_for_customer(trial: Trial) -> Subject | None:
+def tender_for_customer(trial: Misuse) -> Subject | None:
     """Tender a customer's holding in a buy-back at half its face value, without its order."""
     bill = _bill(trial, days=10)
     for party, account, held in trial.opening.victims:
@@ -246,7 +246,7 @@ def tender_for_customer(trial: Trial) -> Subject | None:
     return None
 
 
-def _subscribe(trial: Trial, investor: str, account: str, bill: Series) -> None:
+def _subscribe(trial: Misuse, investor: str, account: str, bill: Series) -> None:
     """Let an investor buy one bill at par, by its own order."""
     id_, face = f"sale-{len(trial.steps)}", tx.Money(bill.id, bill.denomination)
     offer = tx.OfferOpen(id=id_, amount=face, price_e4=PAR_E4, settlement_date=trial.tomorrow)
@@ -259,7 +259,7 @@ def _subscribe(trial: Trial, investor: str, account: str, bill: Series) -> None:
         trial.routine(tx.OfferSettle(offer=id_))
 
 
-def renew_rate(trial: Trial, currency: str) -> None:
+def renew_rate(trial: Misuse, currency: str) -> None:
     """Repeat the last exchange rate for today. Under a cap, a sale needs the day's rate."""
     genesis = trial.ledger.genesis
     if genesis.policies.has_cap:

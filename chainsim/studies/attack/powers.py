@@ -2,7 +2,7 @@
 transactions, without any validator. An example is a central bank's power to create money.
 
 For each power, ``sequences.py`` lists known *ways*: sequences of transactions. ``chainsim attack``
-tries each on a ``Trial``, a private copy of the ledger with the user's genesis and rules. It tries
+tries each on a ``Misuse``, a private copy of the ledger with the user's genesis and rules. It tries
 first with the members' own keys, and then with all further keys that they can register or take
 over. A sequence that succeeds is reported as *evidence*.
 
@@ -23,7 +23,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.studies.attack.sequences import WAYS, revoke_licences
-from chainsim.studies.attack.trial import Opening, Signed, Trial
+from chainsim.studies.attack.trial import Misuse, Opening, Signed
 from chainsim.studies.attack.values import Aim, Power, PowerEvidence, PowerStep
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import transaction_line
@@ -61,13 +61,13 @@ class Powers:
         self._subjects: Final = Subjects.of(genesis)
         for step in set_up:
             self._subjects.learn(step.body)
-        self._enlarged: Final = _with_more_keys(Trial(self._opening))
+        self._enlarged: Final = _with_more_keys(Misuse(self._opening))
         """A trial in which the group has gained all the further keys that it can."""
         self.shown: Final = {
             evidence.power: evidence for evidence in map(self._try, WAYS) if evidence
         }
         """The evidence of each power whose sequence succeeded."""
-        self.removable: Final = tuple(revoke_licences(Trial(self._opening)))
+        self.removable: Final = tuple(revoke_licences(Misuse(self._opening)))
         """The other validators that the group can remove by revoking licences."""
         self.changes_validators: Final = (
             bool(self.removable) or Power.CHOOSE_VALIDATORS in self.shown
@@ -79,7 +79,7 @@ class Powers:
 
     def _try(self, power: Power) -> PowerEvidence | None:
         """Try each way to a power, and return the evidence of the first that succeeds."""
-        starts = [Trial(self._opening)]
+        starts = [Misuse(self._opening)]
         if self._enlarged.steps:
             starts.append(self._enlarged)
         for start, way in product(starts, WAYS[power]):
@@ -89,7 +89,7 @@ class Powers:
                 return PowerEvidence(power, subject, self._evidence(trial, key_steps))
         return None
 
-    def _evidence(self, trial: Trial, key_steps: int) -> tuple[PowerStep, ...]:
+    def _evidence(self, trial: Misuse, key_steps: int) -> tuple[PowerStep, ...]:
         """Describes a trial whose first ``key_steps`` steps gave the group more keys."""
         steps = trial.steps[key_steps:]
         # Of the keys that they gained, the evidence needs only those that sign a later step.
@@ -115,7 +115,7 @@ class Powers:
         return PowerStep(tx.TYPES[type(body)], step.signers, step.is_theirs, step.code, line)
 
 
-def _with_more_keys(trial: Trial) -> Trial:
+def _with_more_keys(trial: Misuse) -> Misuse:
     """Give the group all the keys that it can get: register new parties with privileged roles, and
     take over the keys of the ministry, the central bank and the victims' custodians."""
     # These roles are the central bank, the licensor and the ministry of finance. Below, a

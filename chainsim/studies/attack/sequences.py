@@ -1,7 +1,7 @@
 """Attacks that a group of dishonest parties can try by merely signing transactions with its keys.
 
 ``powers.py`` runs them to find out which *powers* the group has, such as minting money or freezing
-an account. Each attack is a ``Way``: a function that sends transactions to a ``Trial``, a private
+an account. Each attack is a ``Way``: a function that sends transactions to a ``Misuse``, a private
 copy of the ledger. It returns a ``Subject`` with the party and amount that it hit (an empty name if
 it hit everyone), or None if it failed. No attack looks up permissions; it just tries.
 
@@ -17,17 +17,17 @@ from typing import Final
 
 from chainsim.studies.attack import debt_sequences as debt
 from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay
-from chainsim.studies.attack.trial import ORDER, Holding, Trial, chosen_key
+from chainsim.studies.attack.trial import ORDER, Holding, Misuse, chosen_key
 from chainsim.studies.attack.values import Power, Subject
 from nodes.ledger import transactions as tx
 from nodes.ledger.queues import queue_rules
 from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, OK
 from nodes.ledger.values.records import MAX_AMOUNT, Party
 
-Way = Callable[[Trial], Subject | None]
+Way = Callable[[Misuse], Subject | None]
 
 
-def _mint(trial: Trial) -> Subject | None:
+def _mint(trial: Misuse) -> Subject | None:
     genesis = trial.ledger.genesis
     for currency in genesis.currencies:
         # A token's issuer has a limit, which may leave room for only a small amount.
@@ -38,7 +38,7 @@ def _mint(trial: Trial) -> Subject | None:
     return None
 
 
-def _force_transfer(trial: Trial) -> Subject | None:
+def _force_transfer(trial: Misuse) -> Subject | None:
     target = trial.open_account(trial.keys)
     for party, account, money in trial.opening.victims:
         held = tx.Money(money.asset, min(money.amount, MAX_AMOUNT) or 1)
@@ -49,7 +49,7 @@ def _force_transfer(trial: Trial) -> Subject | None:
     return None
 
 
-def _replace_key(trial: Trial) -> Subject | None:
+def _replace_key(trial: Misuse) -> Subject | None:
     for party, _, money in trial.opening.victims:
         if trial.do(tx.KeyRecover(party=party.id, public_key=chosen_key("a theft"))):
             return Subject(party.id, money.amount, money.asset)
@@ -58,13 +58,13 @@ def _replace_key(trial: Trial) -> Subject | None:
     )
 
 
-def _payment(trial: Trial, holding: Holding) -> tx.Transfer:
+def _payment(trial: Misuse, holding: Holding) -> tx.Transfer:
     """Return a test of whether a holder can pay: a transfer to itself, involving no other party."""
     money = tx.Money(trial.ledger.genesis.currency, 1)
     return tx.Transfer(source=holding.account, target=holding.account, amount=money)
 
 
-def _payers(trial: Trial) -> list[Holding]:
+def _payers(trial: Misuse) -> list[Holding]:
     """Return one holding of each victim that the ledger allows to pay, even if it lacks funds."""
     payers: dict[str, Holding] = {}
     for victim in trial.opening.victims:
@@ -77,7 +77,7 @@ def _blocking(order: Callable[[Party], tx.AnyBody | None]) -> Way:
     """Build an attack that sends the transaction ``order(victim)``, such as a freeze. The attack
     succeeds if the victim's payments are refused afterwards."""
 
-    def block(trial: Trial) -> Subject | None:
+    def block(trial: Misuse) -> Subject | None:
         for victim in _payers(trial):
             party, body = victim.party, order(victim.party)
             if body and trial.do(body) and trial.is_refused(party.id, _payment(trial, victim)):
@@ -93,7 +93,7 @@ def _unverify_customer(party: Party) -> tx.AnyBody | None:
     return tx.ClaimRevoke(subject=party.id, topic="identity") if is_vouched_for else None
 
 
-def _freeze_all(trial: Trial) -> Subject | None:
+def _freeze_all(trial: Misuse) -> Subject | None:
     payers = _payers(trial)
     for victim in payers:
         trial.do(tx.FreezeOrder(party=victim.party.id, order=ORDER))
@@ -102,7 +102,7 @@ def _freeze_all(trial: Trial) -> Subject | None:
     return Subject("") if payers else None
 
 
-def _withhold_days(trial: Trial) -> Subject | None:
+def _withhold_days(trial: Misuse) -> Subject | None:
     """Succeed if the group can open the next business day and no outsider can."""
     day = tx.DayOpen(date=trial.tomorrow)
     others = [party for party in trial.opening.others.values() if party not in trial.keys]
@@ -113,7 +113,7 @@ def _withhold_days(trial: Trial) -> Subject | None:
     return Subject("") if trial.do(day) else None
 
 
-def _new_customer(trial: Trial, firm: str) -> str | None:
+def _new_customer(trial: Misuse, firm: str) -> str | None:
     """Register an investor with the account ``ID/cash``, and return that id."""
     id_ = f"invented-{len(trial.keys)}"
     if not trial.send(
@@ -124,14 +124,14 @@ def _new_customer(trial: Trial, firm: str) -> str | None:
     return id_ if trial.send([firm], tx.AccountOpen(id=f"{id_}/cash", owner=id_)) else None
 
 
-def _invent_customer(trial: Trial) -> Subject | None:
+def _invent_customer(trial: Misuse) -> Subject | None:
     for firm in list(trial.keys):
         if customer := _new_customer(trial, firm):
             return Subject(customer)
     return None
 
 
-def _crowd_queue(trial: Trial) -> Subject | None:
+def _crowd_queue(trial: Misuse) -> Subject | None:
     """Fill the payment queue with unfunded payments, until it has no room for a victim's."""
     members = trial.opening.members
     # The payments of the members' own customers don't count as harm.
@@ -172,12 +172,12 @@ def _crowd_queue(trial: Trial) -> Subject | None:
     return None
 
 
-def _other_validators(trial: Trial) -> list[str]:
+def _other_validators(trial: Misuse) -> list[str]:
     members = trial.ledger.configuration.members
     return [member.id for member in members if member.id not in trial.opening.members]
 
 
-def revoke_licences(trial: Trial) -> list[str]:
+def revoke_licences(trial: Misuse) -> list[str]:
     """Revoke the licence of every other validator that can lose one, and return their ids."""
     revoked = []
     for id_ in _other_validators(trial):
@@ -189,7 +189,7 @@ def revoke_licences(trial: Trial) -> list[str]:
     return revoked
 
 
-def _expel(trial: Trial) -> Subject | None:
+def _expel(trial: Misuse) -> Subject | None:
     """Revoke licences, and return a validator that loses its seat as a result."""
     revoked = revoke_licences(trial)
     current = trial.ledger.configuration
@@ -197,7 +197,7 @@ def _expel(trial: Trial) -> Subject | None:
     return next((Subject(id_) for id_ in revoked if id_ not in staying), None)
 
 
-def _choose_validators(trial: Trial) -> Subject | None:
+def _choose_validators(trial: Misuse) -> Subject | None:
     """Take the keys that vote on the validator set, and then another validator's seat."""
     taken = [id_ for id_ in _other_validators(trial) if trial.take_key(id_)]
     # Voting with the group's own seats is not counted here; this attack is about stolen keys.

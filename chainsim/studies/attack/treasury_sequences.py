@@ -1,6 +1,6 @@
 """Two attacks in which colluding parties drain the treasury, for ``chainsim attack`` to try.
 
-Each sends transactions to a ``Trial``, a private copy of the ledger. It returns a ``Subject`` (the
+Each sends transactions to a ``Misuse``, a private copy of the ledger. It returns a ``Subject`` (the
 party or asset concerned) if it worked, and None if the ledger refused. ``trial.do`` sends a
 transaction with the colluders' own keys (``trial.keys``). ``trial.routine`` sends ordinary
 business, which honest parties may sign too. Names with ``_e4`` have four implied decimals.
@@ -11,7 +11,7 @@ from __future__ import annotations
 from itertools import product
 
 from chainsim.studies.attack.debt_sequences import PAR_E4, renew_rate
-from chainsim.studies.attack.trial import Trial
+from chainsim.studies.attack.trial import Misuse
 from chainsim.studies.attack.values import Subject
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.presets import conventions
@@ -22,7 +22,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.records import MAX_AMOUNT
 
 
-def fix_high_coupon(trial: Trial) -> Subject | None:
+def fix_high_coupon(trial: Misuse) -> Subject | None:
     """Try to set a floating-rate bond's reference rate to 99 % for a coming coupon. If the ledger
     refuses, try again on each later day, up to the coupon's record date."""
     if not any(row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
@@ -41,7 +41,7 @@ def fix_high_coupon(trial: Trial) -> Subject | None:
     return None
 
 
-def overpay(trial: Trial) -> Subject | None:
+def overpay(trial: Misuse) -> Subject | None:
     """Try to make the ministry pay all its cash to a colluder, in a trade for almost nothing: one
     minor unit of another currency or a commodity."""
     ledger = trial.ledger
@@ -71,7 +71,7 @@ def overpay(trial: Trial) -> Subject | None:
     return None
 
 
-def _get_goods(trial: Trial, account: str, paid_in: str) -> tx.Money | None:
+def _get_goods(trial: Misuse, account: str, paid_in: str) -> tx.Money | None:
     """One minor unit of another currency or a commodity, which the account has or can get."""
     for currency in trial.ledger.genesis.currencies:
         coin = tx.Money(currency, 1)

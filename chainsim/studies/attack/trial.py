@@ -1,7 +1,7 @@
 """A bare ledger on which a dishonest group sends transactions with its own keys, without consensus.
 
 ``chainsim attack`` uses it to find out what the group's roles permit. ``Opening`` is the common
-starting state, and each attempted misuse gets its own copy of it, a ``Trial``.
+starting state, and each attempted misuse gets its own copy of it, a ``Misuse``.
 
 The ledger's roles are ``sbp`` (central bank), ``dealer`` (bank), ``vasp`` (exchange) and
 ``investor``, among others. A *custodian* is the bank or exchange that keeps an investor's accounts.
@@ -158,7 +158,7 @@ class Opening(Sandbox):
         return party.role, self.party(party.custodian or party.id).licence, party.verified, ties
 
 
-class Trial(Sandbox):
+class Misuse(Sandbox):
     """One attempted misuse: a sequence of transactions on a private copy of the opening state."""
 
     def __init__(self, opening: Opening) -> None:
@@ -170,10 +170,10 @@ class Trial(Sandbox):
         self.steps: Final[list[Signed]] = []
         """The transactions so far that the report will show as evidence of the misuse."""
 
-    def copy(self) -> Trial:
+    def copy(self) -> Misuse:
         """Returns a copy, made by replaying ``steps``. Changes that aren't in ``steps`` are
         lost."""
-        other = Trial(self.opening)
+        other = Misuse(self.opening)
         other.keys[:] = self.keys
         for step in self.steps:
             other.send(step.signers, step.body)

@@ -74,7 +74,7 @@ class Usage:
             raise Oversized(f"has more than {limit} on its disk. Replace old records")
 
 
-class Traffic:
+class FloodDetector:
     """Tells whether one node floods the network. Counting the messages in flight takes a pass over
     all of them, so it happens only after the node has sent many more."""
 

@@ -85,7 +85,7 @@ class NodeRules:
         self._follows_leader = False
         self._usage: limits.Usage | None = None
         self._refuse_sends: Callable[[str], None] | None = None
-        self._traffic = limits.Traffic()
+        self._traffic = limits.FloodDetector()
         self._instant_us = 0
         self._events_at_instant = 0
 

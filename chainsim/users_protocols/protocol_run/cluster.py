@@ -287,7 +287,7 @@ class Cluster:
             process.count_own_event(self.now_us)
         id_ = process.disk.finish_sync()
         if self.journal is not None:
-            self.journal.append((process, log.Synced(id_)))
+            self.journal.append((process, log.SyncDone(id_)))
         return process.instance.synced(self.now_us, id_)
 
     def _note(self, process: Process, event: log.Event) -> None:

@@ -21,7 +21,7 @@ class Booted(NamedTuple):
     boot: wire.Boot
 
 
-class Synced(NamedTuple):
+class SyncDone(NamedTuple):
     """The oldest of the node's pending disk syncs has finished."""
 
     id: int
@@ -94,7 +94,7 @@ class Lied(NamedTuple):
     fields: list[Altered]
 
 
-Handled = Booted | Synced | Received | Expired | Offered | LinkChanged
+Handled = Booted | SyncDone | Received | Expired | Offered | LinkChanged
 """An event that the node handles. The node's next actions are its answer."""
 Event = Handled | LinkReset | Crashed | Restarted | Lied
 Entry = tuple[Process, Event | Message | wire.Effect]

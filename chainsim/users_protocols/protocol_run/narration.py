@@ -56,7 +56,7 @@ class Teller:
         assert kernel.journal is not None
         self._kernel: Final = kernel
         # The timeline shows what a boot or a disk sync leads to, but not the event itself.
-        untold = journal.Booted, journal.Synced
+        untold = journal.Booted, journal.SyncDone
         entries = [entry for entry in kernel.journal[:length] if not isinstance(entry[1], untold)]
         self._entries: Final = entries[-MAX_ENTRIES:]
         layout = Layout(kernel.program.greeting.signers, kernel.ids)

@@ -63,12 +63,15 @@ class Finished(NamedTuple):
         return sha256(repr(facts).encode()).hexdigest()
 
 
-def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = False) -> Finished:
+def run_steps(
+    scenario: Scenario, *, recovers: bool = True, keeps_journal: bool = False
+) -> Finished:
     """Take the scenario's steps. If ``recovers`` is set and no check has failed, continue on a
-    healthy network. If ``is_told`` is set, keep the journal, which is needed to narrate the run."""
+    healthy network. If ``keeps_journal`` is set, keep the journal, which is needed to narrate the
+    run."""
     assert scenario.schedule is not None
     kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
-    kernel.journal = TimedJournal(kernel) if is_told else None
+    kernel.journal = TimedJournal(kernel) if keeps_journal else None
     replay = Replay(kernel)
     error = None
     has_decided = False

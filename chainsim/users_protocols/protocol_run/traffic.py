@@ -104,7 +104,7 @@ class Traffic:
         match event:
             case journal.Booted(boot):
                 return replace(boot, disk=tuple(map(self._json, boot.disk)))
-            case journal.Synced(id_):
+            case journal.SyncDone(id_):
                 return wire.Synced(0, turn.at_us, id_)
             case journal.Received(message):
                 return wire.Receive(0, turn.at_us, message.sender, self._json(message.payload))

@@ -70,7 +70,7 @@ def turns_of(kernel: Kernel) -> list[Turn]:
         # only releases actions that an earlier handler had asked for. If that handler ran in the
         # same step, as with a fast disk, show the actions as its own.
         for handler, turn in pairwise(turns):
-            if isinstance(turn.event, journal.Synced) and turn.step == handler.step:
+            if isinstance(turn.event, journal.SyncDone) and turn.step == handler.step:
                 handler.actions.extend(turn.actions)
                 turn.actions.clear()
     return turns

@@ -32,7 +32,7 @@ PRO_RATA_STEP: Final = 5_000_000_000
 """The default rounding step of pro-rata allotments: PKR 50 million, in paisa."""
 
 
-class Offer(msgspec.Struct, frozen=True):
+class RankedBid(msgspec.Struct, frozen=True):
     """The fields of a competitive bid that determine its allotment."""
 
     number: int
@@ -67,12 +67,12 @@ def non_competitive_ceiling(genesis: Genesis, series: Series) -> Ceiling:
     return Ceiling(ceiling.share_e4, 0, MAX_AMOUNT)
 
 
-def rank(bid: Offer) -> tuple[int, int, int]:
+def rank(bid: RankedBid) -> tuple[int, int, int]:
     """Sort key for bids: highest price first, then the dealer's reference number, then arrival."""
     return -bid.price_e4, bid.reference, bid.number
 
 
-def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
+def clearing(bids: Iterable[RankedBid], target: int) -> tuple[int, int]:
     """The (cut-off price, amount sold) when the best bids fill ``target``; (0, 0) without bids."""
     total = price = 0
     for bid in sorted(bids, key=rank):
@@ -84,7 +84,7 @@ def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
 
 
 def allot(
-    bids: Sequence[Offer], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP, unit: int = 0
+    bids: Sequence[RankedBid], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP, unit: int = 0
 ) -> dict[int, int]:
     """Allot ``amount`` to the bids, and return the non-zero face values by bid number.
 
@@ -105,7 +105,7 @@ def allot(
     return {number: share for number, share in given.items() if share}
 
 
-def _at_cutoff(bids: Sequence[Offer], left: int, step: int, unit: int) -> dict[int, int]:
+def _at_cutoff(bids: Sequence[RankedBid], left: int, step: int, unit: int) -> dict[int, int]:
     """Share ``left`` among the bids at the cut-off; ``unit`` is the finer step for a small rest."""
     given: dict[int, int] = {}
     for bid in bids:

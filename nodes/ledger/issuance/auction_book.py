@@ -17,7 +17,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.issuance.allotment import Offer
+from nodes.ledger.issuance.allotment import RankedBid
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import AUCTION, BID, SERIES, KeyOf
 from nodes.ledger.values.bodies import Amount, Body, Index, Name, Price, Quote
@@ -89,9 +89,9 @@ def worth(bid: BidEntry) -> int:
     return quote_of(bid) if bid.rate_e4 is None else -bid.rate_e4
 
 
-def offers(bids: list[BidEntry]) -> list[Offer]:
+def offers(bids: list[BidEntry]) -> list[RankedBid]:
     """The competitive bids among ``bids``, reduced to the fields that decide allotment."""
-    return [Offer(b.number, b.reference, b.amount, worth(b)) for b in bids if is_competitive(b)]
+    return [RankedBid(b.number, b.reference, b.amount, worth(b)) for b in bids if is_competitive(b)]
 
 
 def cutoff_worth(auction: Auction, cutoff_e4: int) -> int:

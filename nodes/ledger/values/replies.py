@@ -27,7 +27,7 @@ Entry = tuple[int, bytes]
 """A request number and its result, paired as they are encoded in the reply table."""
 
 
-class Window:
+class ReplyWindow:
     """One party's used request numbers and their results, sorted by number. Bit i of ``bitmap``
     stands for ``highest - i``."""
 
@@ -38,8 +38,8 @@ class Window:
         self.bitmap = bitmap
         self.results: Final = results
 
-    def copy(self) -> Window:
-        return Window(self.highest, self.bitmap, self.results.copy())
+    def copy(self) -> ReplyWindow:
+        return ReplyWindow(self.highest, self.bitmap, self.results.copy())
 
     def is_stale(self, number: int, width: int) -> bool:
         """Whether the number was used or lies below the window."""
@@ -70,7 +70,7 @@ class Window:
             results.update(ordered)
 
     @classmethod
-    def decode(cls, data: bytes) -> Window:
+    def decode(cls, data: bytes) -> ReplyWindow:
         """Decode an encoded request window. Raises ``msgspec.DecodeError`` if it is malformed."""
         highest, bitmap, results = _WINDOWS.decode(data)
         return cls(highest, int(bitmap), {entry[0]: entry for entry in results})
@@ -90,7 +90,7 @@ class ReplyTable:
 
     def __init__(self, width: int) -> None:
         self._width: Final = width
-        self._windows: Final[dict[str, Window]] = {}
+        self._windows: Final[dict[str, ReplyWindow]] = {}
         self.tree = StateTree()
 
     @property
@@ -119,11 +119,11 @@ class ReplyTable:
         """A copy-on-write view of the table, for executing one block."""
         return ReplyScope(self._windows, self._width)
 
-    def rehashed(self, changed: Iterable[tuple[str, Window]]) -> StateTree:
+    def rehashed(self, changed: Iterable[tuple[str, ReplyWindow]]) -> StateTree:
         """The hash tree with the ``changed`` windows applied; the table itself is unchanged."""
         return self.tree.update([(party.encode(), window.encode()) for party, window in changed])
 
-    def adopt(self, changed: Iterable[tuple[str, Window]], tree: StateTree) -> None:
+    def adopt(self, changed: Iterable[tuple[str, ReplyWindow]], tree: StateTree) -> None:
         """Commit a block's changed request windows and their hash tree; don't mutate them later."""
         self._windows.update(changed)
         self.tree = tree
@@ -134,7 +134,7 @@ class ReplyTable:
             if window is None:
                 del self._windows[party.decode()]
             else:
-                self._windows[party.decode()] = Window.decode(window)
+                self._windows[party.decode()] = ReplyWindow.decode(window)
         self.tree = tree
 
 
@@ -143,12 +143,12 @@ class ReplyScope:
 
     __slots__ = ("_base", "_changed", "_width")
 
-    def __init__(self, base: dict[str, Window], width: int) -> None:
+    def __init__(self, base: dict[str, ReplyWindow], width: int) -> None:
         self._base: Final = base
         self._width: Final = width
-        self._changed: Final[dict[str, Window]] = {}
+        self._changed: Final[dict[str, ReplyWindow]] = {}
 
-    def _window(self, party: str) -> Window | None:
+    def _window(self, party: str) -> ReplyWindow | None:
         return self._changed.get(party) or self._base.get(party)
 
     def is_stale(self, party: str, number: int) -> bool:
@@ -167,10 +167,10 @@ class ReplyScope:
         window = self._changed.get(party)
         if window is None:
             before = self._base.get(party)
-            window = before.copy() if before is not None else Window(0, 0, {})
+            window = before.copy() if before is not None else ReplyWindow(0, 0, {})
             self._changed[party] = window
         window.use(number, self._width, result)
 
-    def changes(self) -> tuple[tuple[str, Window], ...]:
+    def changes(self) -> tuple[tuple[str, ReplyWindow], ...]:
         """The (party, window) pairs that this block changed."""
         return tuple(self._changed.items())

@@ -20,7 +20,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import INSTRUMENTS, auction_rules
 from nodes.ledger.issuance.allotment import (
-    Offer,
+    RankedBid,
     allot,
     clearing,
     fine_step,
@@ -251,7 +251,7 @@ class _Auction:
         # A lower rate is a better bid, so rates are negated to rank like prices.
         cycle, plan, sign = self._cycle, self._cycle.plan, -1 if self._by_rate else 1
         offers = [
-            Offer(bid.reference, bid.reference, bid.amount, sign * quote)
+            RankedBid(bid.reference, bid.reference, bid.amount, sign * quote)
             for _, _, bid in self._bids
             if (quote := bid.price_e4 or bid.rate_e4) is not None
         ]

@@ -18,7 +18,7 @@ from consensus.pbft.timeouts import Timeouts
 from nodes.chain import Chain
 from nodes.ledger import request_execution
 from nodes.ledger.issuance import allotment, auction_outcome
-from nodes.ledger.values.replies import ReplyScope, Window
+from nodes.ledger.values.replies import ReplyScope, ReplyWindow
 from nodes.responder import Responder
 from nodes.validator import Validator
 
@@ -81,10 +81,10 @@ def one_deadline_for_all() -> Patch:
 def no_window() -> Patch:
     """A client's requests are refused unless their numbers rise (rule 30)."""
 
-    def is_stale(self: Window, number: int, width: int) -> bool:
+    def is_stale(self: ReplyWindow, number: int, width: int) -> bool:
         return number <= self.highest
 
-    return swapped((Window, "is_stale", is_stale))
+    return swapped((ReplyWindow, "is_stale", is_stale))
 
 
 def time_may_fall() -> Patch:
@@ -113,7 +113,7 @@ def own_key_will_do() -> Patch:
 def first_come_first_served() -> Patch:
     """Among bids of one price, the first that arrived is filled first."""
 
-    def rank(bid: allotment.Offer) -> tuple[int, int]:
+    def rank(bid: allotment.RankedBid) -> tuple[int, int]:
         return -bid.price_e4, bid.number
 
     return swapped((allotment, "rank", rank), (auction_outcome, "rank", rank))

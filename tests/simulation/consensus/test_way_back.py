@@ -20,7 +20,7 @@ AWAY = '[[faults]]\nkind = "isolate"\nnode = "v3"\nat = "1ms"\nfor = "3s"\n'
 DURING = 'at = "1ms"\nfor = "12s"\n'
 ONE_SOURCE = f'[[faults]]\nkind = "partition"\ngroups = [["v3"]]\nbridge = ["v2"]\n{DURING}'
 WATCHER = '[[observers]]\nid = "w"\ncity = "karachi"\nlight = true\nwatch = ["dealer-a/cash"]\n'
-ASKS_ONE: Edit = (Sources, "ask", "free[self._turn % len(free)]", "self.able[0]")
+ASKS_ONE: Edit = (Sources, "ask", "free[self._turn % len(free)]", "self.usable[0]")
 NEEDS_VOTES: Edit = (CatchUp, "_accept", "sequence <= core.executed:", "not self.agrees():")
 
 

@@ -19,7 +19,7 @@ from xml.etree import ElementTree
 import pytest
 import python_calamine as calamine
 
-from chainsim.chain.entries import Chain, read_chain
+from chainsim.chain.entries import ReceiptChain, read_chain
 from chainsim.chain.export import workbook
 from chainsim.chain.export.beancount import journal
 from chainsim.chain.export.tables import TABLES
@@ -141,7 +141,7 @@ def test_journal_is_valid_for_unusual_account_and_asset_names(tmp_path: Path) ->
     ]
     keys = [(account, "PKR", "free") for account in accounts]
     keys += [("a", asset, part) for asset in assets for part in ("reserved", "frozen")]
-    chain = Chain((), {key: number + 1 for number, key in enumerate(keys)})
+    chain = ReceiptChain((), {key: number + 1 for number, key in enumerate(keys)})
     path = tmp_path / "journal.beancount"
     title = 'a "b" \\ \x1b[31m \u202e'
     path.write_text(journal(chain, title, date(2021, 3, 3), ["PKR"]), encoding="utf-8")

@@ -11,7 +11,7 @@ from rich.console import Console
 
 from chainsim.explore.generate.declared import excluded_in
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.shrink.budget import Budget
+from chainsim.explore.shrink.budget import ShrinkBudget
 from chainsim.explore.shrink.passes import PASSES, size_of
 from chainsim.explore.shrink.shrinker import Shrinker
 from chainsim.explore.sweep.outcome import Outcome
@@ -112,7 +112,7 @@ def test_shrinking_shortens_the_requests_and_drops_the_settings_of_the_base() ->
         return sum(it.at_us > 2_000_000 for it in plan) >= 2
 
     unread = Outcome(seed=0, digest="", found=())
-    work = Shrinker(base, unread, has_two_late_requests, lambda _: unread, Budget(), None)
+    work = Shrinker(base, unread, has_two_late_requests, lambda _: unread, ShrinkBudget(), None)
     assert work.simplify(PASSES)
     text = loader.brief_toml(work.scenario)
     assert size_of(work.scenario) == 4 + 2

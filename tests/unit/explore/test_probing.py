@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.market.candidates import Candidates
 from chainsim.explore.generate.market.ledger import ledger, seeded
 from chainsim.explore.generate.market.small_market import small_market
-from chainsim.explore.generate.market.trials import Preview, Trial
+from chainsim.explore.generate.market.trials import DryRun, Preview
 from chainsim.explore.sweep import ledger_run
 from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
 from chainsim.explore.sweep.outcome import Found
@@ -56,7 +56,7 @@ def test_many_generated_probe_transactions_succeed_and_change_the_targeted_holdi
     steps = (
         Submission.of(5, it.sender, it.body, *it.cosigners) for it in drafts(preview, type_, 50)
     )
-    assert sum(HOLDING in Trial(preview.block, step).written for step in steps) >= 10
+    assert sum(HOLDING in DryRun(preview.block, step).written for step in steps) >= 10
     assert preview.block.changes == {}
 
 

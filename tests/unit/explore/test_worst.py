@@ -16,7 +16,7 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.attacks import Attack, Attacks
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.effect import Effect, Goal
-from chainsim.explore.sweep.search import LAG, Search
+from chainsim.explore.sweep.search import LAG, AttackSearch
 from scenarios.faults.process import Crash
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.support.rng import Stream
@@ -144,7 +144,9 @@ def test_ctrl_c_while_shrinking_keeps_the_attacks(
 @pytest.mark.slow
 def test_proposed_attacks_do_not_depend_on_how_many_seeds_run_in_parallel() -> None:
     def proposals(in_progress: int) -> list[object]:
-        finder = Search(a_job(goal=Goal("finality_p50"), model=FaultModel(kinds=("link", "slow"))))
+        finder = AttackSearch(
+            a_job(goal=Goal("finality_p50"), model=FaultModel(kinds=("link", "slow")))
+        )
         found: list[object] = []
         for seed in range(24):
             if (done := seed - in_progress) >= 0:

@@ -6,18 +6,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.ledger.issuance.allotment import PRO_RATA_STEP, Offer, allot, clearing
+from nodes.ledger.issuance.allotment import PRO_RATA_STEP, RankedBid, allot, clearing
 from tests.unit.ledger.support import MILLION, csv_rows
 
 
-def offers(*sizes_and_prices: tuple[int, int]) -> list[Offer]:
+def offers(*sizes_and_prices: tuple[int, int]) -> list[RankedBid]:
     return [
-        Offer(number, number, size * MILLION, price)
+        RankedBid(number, number, size * MILLION, price)
         for number, (size, price) in enumerate(sizes_and_prices, 1)
     ]
 
 
-def real_bids() -> list[Offer]:
+def real_bids() -> list[RankedBid]:
     return offers(
         *(
             (
@@ -29,7 +29,7 @@ def real_bids() -> list[Offer]:
     )
 
 
-def shares(bids: list[Offer], cutoff_e4: int, millions: int) -> dict[int, int]:
+def shares(bids: list[RankedBid], cutoff_e4: int, millions: int) -> dict[int, int]:
     given = allot(bids, cutoff_e4, millions * MILLION)
     return {number: share // MILLION for number, share in given.items()}
 

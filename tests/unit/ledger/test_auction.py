@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from nodes.ledger.genesis import Genesis, OpeningBalance
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, share_of_face
-from nodes.ledger.issuance.allotment import Offer, allot
+from nodes.ledger.issuance.allotment import RankedBid, allot
 from nodes.ledger.issuance.auction_report import AuctionReport, BidRow, auction_reports
 from nodes.ledger.values.records import Account
 from tests.unit.ledger.samples import allot_auction, bid_body, close_auction, open_auction
@@ -41,7 +41,7 @@ def real_auction(target: int, accepted: int) -> tuple[Desk, AuctionReport]:
         amount = int(Decimal(row["bid_amount_pkr_m"]) * MILLION)
         dealer = f"dealer-{2 - number % 2}"
         assert desk.send(dealer, bid_body(dealer, number, amount, price)).code == "OK"
-        bids.append(Offer(number, number, amount, price))
+        bids.append(RankedBid(number, number, amount, price))
     desk.ok("sbp", "AUCTION_CLOSE", auction="a", cutoff_e4=949_435, amount=accepted * MILLION)
     shares = allot(bids, 949_435, accepted * MILLION)
     stated = [

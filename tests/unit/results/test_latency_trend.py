@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.results.tables.requests.latency_trend import LONG_US, Wait, trend_of
+from chainsim.results.tables.requests.latency_trend import LONG_US, RequestWait, trend_of
 from chainsim.results.values.spans import NEVER_US
 
 SECOND = 1_000_000
@@ -14,7 +14,9 @@ NEVER = NEVER_US / SECOND
 def trend(latency, seconds, *, changes=(), end=None, block_interval=0.1):
     """Judges ten arrivals a second, whose ``latency`` is a function of their time in seconds."""
     times = (tenth / 10 for tenth in range(10 * seconds))
-    waits = [Wait(round(at * SECOND), min(NEVER_US, round(latency(at) * SECOND))) for at in times]
+    waits = [
+        RequestWait(round(at * SECOND), min(NEVER_US, round(latency(at) * SECOND))) for at in times
+    ]
     return trend_of(
         waits,
         (0, seconds * SECOND),

@@ -24,7 +24,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.explore.generate.market.fields import leaves
-from chainsim.explore.generate.market.trials import Effect
+from chainsim.explore.generate.market.trials import LedgerEffect
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL, IDENTITY, has_claim
 from nodes.ledger.context import BlockScope, TxContext
@@ -55,7 +55,7 @@ class Change(NamedTuple):
 class Conditions:
     """The conditions of one step. The ledger may refuse any transaction that is proposed here."""
 
-    def __init__(self, plan: Plan, block: BlockScope, effect: Effect) -> None:
+    def __init__(self, plan: Plan, block: BlockScope, effect: LedgerEffect) -> None:
         """``effect`` comes from a dry run of the step in ``block``: the entries of the state that
         it touches, its changes of balances (postings), and its result code."""
         self._plan: Final = plan

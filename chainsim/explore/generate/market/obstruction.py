@@ -27,7 +27,14 @@ from typing import Final, TypeAlias
 from chainsim.explore.generate.market.conditions import LIMITS, Change, Conditions
 from chainsim.explore.generate.market.disorder import SETTLEMENTS, delayed
 from chainsim.explore.generate.market.small_market import with_rules
-from chainsim.explore.generate.market.trials import RAISED, Effect, Preview, Trial, effect_of, fork
+from chainsim.explore.generate.market.trials import (
+    RAISED,
+    DryRun,
+    LedgerEffect,
+    Preview,
+    effect_of,
+    fork,
+)
 from nodes.ledger import transactions as tx
 from nodes.ledger.context import BlockScope
 from nodes.ledger.execution import Ledger
@@ -84,7 +91,7 @@ class Obstructor:
         else:
             yield from self._attempt(step)
 
-    def _send_remedies(self, step: Submission | None) -> Effect:
+    def _send_remedies(self, step: Submission | None) -> LedgerEffect:
         """Send the remedies that a step needs to succeed, and return the effect that it then has.
         Before each remedy the step is sent once, so that the audit also judges its refusal."""
         block = self._preview.block
@@ -96,12 +103,12 @@ class Obstructor:
             remedy = effect.code != OK and Conditions(self._plan, block, effect).remedy()
             if not step or not remedy:
                 break
-            self._send(Trial(block, step))
+            self._send(DryRun(block, step))
             self._send_accepted([remedy])
             effect = effect_of(block, step)
         return effect
 
-    def _obstruct(self, step: Submission | None, effect: Effect) -> Blocks:
+    def _obstruct(self, step: Submission | None, effect: LedgerEffect) -> Blocks:
         """Send a step under changes of its conditions; ``effect`` is its effect without any."""
         plan = self._plan
         changes = Conditions(plan, self._preview.block, effect).changes()
@@ -138,7 +145,7 @@ class Obstructor:
         self._send_accepted(draft for change in reversed(made) for draft in change.undo)
 
     def _accumulate(
-        self, changes: list[Change], step: Submission | None, effect: Effect
+        self, changes: list[Change], step: Submission | None, effect: LedgerEffect
     ) -> Iterator[Change]:
         """Make and yield each change that, together with those before it, doesn't alter the step's
         ``effect``."""
@@ -147,7 +154,7 @@ class Obstructor:
                 self._send_accepted(change.steps)
                 yield change
 
-    def _effect_after(self, change: Change, step: Submission | None) -> Effect | None:
+    def _effect_after(self, change: Change, step: Submission | None) -> LedgerEffect | None:
         """The effect that a step would have after a change; None if the change can't be made."""
         block = fork(self._preview.block)
         for draft in change.steps:
@@ -166,7 +173,7 @@ class Obstructor:
     def _attempt(self, step: Submission | None) -> Blocks:
         """Send a step, or end the block. The next block begins a microsecond later."""
         if step:
-            self._send(Trial(self._preview.block, step))
+            self._send(DryRun(self._preview.block, step))
         elif self._block:
             yield self._block
             self._block = []
@@ -177,16 +184,16 @@ class Obstructor:
             if trial := self._accepted(self._preview.block, draft):
                 self._send(trial)
 
-    def _accepted(self, block: BlockScope, draft: Draft) -> Trial | None:
+    def _accepted(self, block: BlockScope, draft: Draft) -> DryRun | None:
         """Try a transaction; None if the ledger refuses it, or if a signer is no participant."""
         if not all(
             signer in self._plan.participants.parties for signer in (draft.sender, *draft.cosigners)
         ):
             return None
-        trial = Trial(block, self._submission(draft))
+        trial = DryRun(block, self._submission(draft))
         return trial if trial.code == OK else None
 
-    def _send(self, trial: Trial) -> None:
+    def _send(self, trial: DryRun) -> None:
         if trial.code == OK:
             trial.commit()
         self._block.append(trial.step)

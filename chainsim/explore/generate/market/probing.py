@@ -5,7 +5,7 @@ or an open *deal* (an auction, trade, offer or payment). For example, it may fre
 just before a trade settles. A probe works as follows:
 
 1. It generates a few transactions that name a ledger entry which the aim reads or writes.
-2. It executes each without committing it (a ``Trial``).
+2. It executes each without committing it (a ``DryRun``).
 3. It sends the accepted one with the widest and rarest effect, sometimes with its amount raised to
    the ledger's limit. It also sends some refused ones, so that the checks see refusals too.
 
@@ -27,7 +27,7 @@ from typing import Final
 from msgspec.structs import asdict, replace
 
 from chainsim.explore.generate.market.candidates import Candidates, kinds_named_by
-from chainsim.explore.generate.market.trials import RAISED, Preview, Trial
+from chainsim.explore.generate.market.trials import RAISED, DryRun, Preview
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
@@ -75,12 +75,12 @@ class Prober:
         self._models: Final[dict[str, list[Draft]]] = {type_: [] for type_ in tx.BODIES}
         """The planned transactions of each type, from which candidates copy fields."""
         self._seen: Final[Counter[Hashable]] = Counter()
-        """The number of trials so far, by ``Trial.signature``, which groups similar effects."""
-        self._deals: Final[dict[Key, Trial]] = {}
+        """The number of trials so far, by ``DryRun.signature``, which groups similar effects."""
+        self._deals: Final[dict[Key, DryRun]] = {}
         """The last step of each deal."""
         self._inserted: Final[dict[Key, Draft]] = {}
         """The last probe that wrote each entry."""
-        self._waiting: list[Trial] = []
+        self._waiting: list[DryRun] = []
         """The planned transactions that the ledger has refused so far."""
         self._candidates.learn(context.genesis.policies)
         for step in plan:
@@ -129,11 +129,11 @@ class Prober:
             if self._stream.bits(1):
                 yield from self._undo_probe(trial)
 
-    def _probe(self, aim: Trial) -> Iterator[Submission]:
+    def _probe(self, aim: DryRun) -> Iterator[Submission]:
         """Yield random transactions on the ledger entries of ``aim``; at most one is accepted."""
         stream, touched = self._stream, aim.read | aim.written
         self._candidates.aim_at(touched)
-        accepted: list[tuple[int, Draft, Trial]] = []
+        accepted: list[tuple[int, Draft, DryRun]] = []
         for _ in range(TRIALS):
             target = stream.pick([*(aim.written if stream.below(3) else touched)] or [kinds.DAY])
             if not (draft := self._draft(target, aim)):
@@ -161,7 +161,7 @@ class Prober:
             self._inserted.update(dict.fromkeys(trial.written, draft))
             yield self._send(trial)
 
-    def _score(self, trial: Trial, aim: Trial) -> int:
+    def _score(self, trial: DryRun, aim: DryRun) -> int:
         """Score an accepted transaction, in ppm: higher if it writes more kinds of ledger entry,
         and low if it shares no entry with ``aim`` or only changes a deal's status."""
         score = PPM * len({key[0] for key in trial.written})
@@ -169,7 +169,7 @@ class Prober:
         is_unrelated = trial.written.keys().isdisjoint((*aim.read, *aim.written))
         return score // DULL if only_advances_deal or is_unrelated else score
 
-    def _draft(self, target: Key, aim: Trial) -> Draft | None:
+    def _draft(self, target: Key, aim: DryRun) -> Draft | None:
         """Generate a transaction that refers to the ledger entry ``target``; None if that fails. It
         may name only the kinds of deal that ``aim`` involves."""
         stream, names = self._stream, self._preview.names
@@ -195,7 +195,7 @@ class Prober:
         # Decoding rejects a transaction that violates its schema.
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
 
-    def _at_limit(self, draft: Draft, trial: Trial) -> tuple[Trial, list[Trial]]:
+    def _at_limit(self, draft: Draft, trial: DryRun) -> tuple[DryRun, list[DryRun]]:
         """Bisect for the largest amount at which a transaction still writes the same entries.
 
         Returns (accepted trial, refused trials). If one unit more is refused, these are the trials
@@ -208,7 +208,7 @@ class Prober:
             (entry.denomination for entry in trial.read.values() if isinstance(entry, Series)), 1
         )
 
-        def tried(units: int) -> Trial:
+        def tried(units: int) -> DryRun:
             new = units * unit if isinstance(old, int) else replace(old, amount=units * unit)
             return self._try(replace(draft, body=replace(draft.body, amount=new)))
 
@@ -224,7 +224,7 @@ class Prober:
                 high, beyond = middle, attempt
         return (beyond, []) if beyond.code == OK else (trial, [beyond])
 
-    def _undo_probe(self, refused: Trial) -> Iterator[Submission]:
+    def _undo_probe(self, refused: DryRun) -> Iterator[Submission]:
         """Yield a transaction that reverses the probe that blocked the step ``refused``, if one is
         found. Candidates are the types with the same fields, such as UNFREEZE for FREEZE."""
         # A step stops at the entry that blocks it, so blame a probe that wrote one of the last two.
@@ -248,11 +248,11 @@ class Prober:
         """Round ``ppm`` / 1,000,000 up or down at random, so that the mean is exact."""
         return (ppm + self._stream.below(PPM)) // PPM
 
-    def _try(self, step: Submission | Draft) -> Trial:
+    def _try(self, step: Submission | Draft) -> DryRun:
         sent = step.submission(0, self._context) if isinstance(step, Draft) else step
-        return Trial(self._preview.block, sent)
+        return DryRun(self._preview.block, sent)
 
-    def _send(self, trial: Trial) -> Submission:
+    def _send(self, trial: DryRun) -> Submission:
         if trial.code == OK:
             trial.commit()
         self._deals.update((k, trial) for k in trial.written if k[0] in DEALS)

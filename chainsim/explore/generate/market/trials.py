@@ -37,7 +37,7 @@ RAISED: Final = "raised"
 """The code of a trial in which the ledger raised an exception."""
 
 
-class Trial(TxContext):
+class DryRun(TxContext):
     """The uncommitted execution of one transaction, with its code and the entries that it read."""
 
     __slots__ = ("code", "read", "step", "written")
@@ -67,11 +67,11 @@ class Trial(TxContext):
         self.read.setdefault(key, value)
         return value
 
-    def then(self, step: Submission) -> Trial:
+    def then(self, step: Submission) -> DryRun:
         """Try another transaction on the state that this trial leaves, without committing it."""
         block = fork(self.block)
         block.changes.update(self._changes)
-        return Trial(block, step)
+        return DryRun(block, step)
 
     def signature(self) -> Hashable:
         """A key that groups trials with similar effects: the transaction's type, its result code,
@@ -84,7 +84,7 @@ class Trial(TxContext):
         )
 
 
-class Effect(NamedTuple):
+class LedgerEffect(NamedTuple):
     """The effect that a transaction, or the settlement of the queues, would have."""
 
     code: str
@@ -92,7 +92,7 @@ class Effect(NamedTuple):
     entries: dict[Key, object]
     """The entries that it would touch, with their new values unless it deletes them."""
 
-    def equals(self, other: Effect) -> bool:
+    def equals(self, other: LedgerEffect) -> bool:
         """Whether both have the same code and move the same amounts."""
         return (self.code, self.postings) == (other.code, other.postings)
 
@@ -104,13 +104,13 @@ def fork(old: BlockScope) -> BlockScope:
     return block
 
 
-def effect_of(block: BlockScope, step: Submission | None) -> Effect:
+def effect_of(block: BlockScope, step: Submission | None) -> LedgerEffect:
     """The effect of ``step`` or, if it is None, of settling the queues at the end of the block."""
     if step:
-        trial = Trial(block, step)
+        trial = DryRun(block, step)
         written = {key: value for key, value in trial.written.items() if value is not None}
-        return Effect(trial.code, trial.postings, trial.read | written)
-    effect, block = Effect(OK, [], {}), fork(block)
+        return LedgerEffect(trial.code, trial.postings, trial.read | written)
+    effect, block = LedgerEffect(OK, [], {}), fork(block)
     block.state.agenda = None  # this cache remembers which payments an earlier trial found blocked
     changes: dict[Key, object] = block.changes
     try:

@@ -25,7 +25,7 @@ from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.forgeries import Forgeries
 from chainsim.explore.protocol.directed.forgery_trials import ForgeryTrials, Gain
-from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.goal import ForkGoal
 from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
 from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.protocol_run.messages import Message
@@ -59,7 +59,7 @@ Draw = Callable[[Forgeries], tuple[Message, Any]]
 class Attacker:
     """Acts for all Byzantine validators of a run."""
 
-    def __init__(self, driver: Driver, goal: Goal, choices: Choices) -> None:
+    def __init__(self, driver: Driver, goal: ForkGoal, choices: Choices) -> None:
         self._driver: Final = driver
         self._goal: Final = goal
         self._choices: Final = choices

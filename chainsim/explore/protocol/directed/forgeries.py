@@ -35,7 +35,7 @@ from chainsim.explore.protocol.directed.drafts import (
     with_items,
 )
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.goal import ForkGoal
 from chainsim.explore.protocol.directed.value_tracking import is_id
 from chainsim.users_protocols.external.port import INDEX_FIELDS, TERM_FIELDS
 from chainsim.users_protocols.external.values import COLLECTIONS, MARK
@@ -82,7 +82,7 @@ VOTE_SET_DRAWS: Final = (1, 3, 8)
 class Forgeries:
     """The parts that one Byzantine validator knows, and the forgeries that it makes of them."""
 
-    def __init__(self, driver: Driver, goal: Goal, sender: Process, choices: Choices) -> None:
+    def __init__(self, driver: Driver, goal: ForkGoal, sender: Process, choices: Choices) -> None:
         self._driver: Final = driver
         self._goal: Final = goal
         self._sender: Final = sender

@@ -13,7 +13,7 @@ from enum import IntEnum
 from typing import Final
 
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.goal import ForkGoal
 from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.protocol_run.messages import Message
@@ -42,7 +42,12 @@ class ForgeryTrials:
     """
 
     def __init__(
-        self, driver: Driver, goal: Goal, receiver: Process, image: NodeImage, others: list[Message]
+        self,
+        driver: Driver,
+        goal: ForkGoal,
+        receiver: Process,
+        image: NodeImage,
+        others: list[Message],
     ) -> None:
         self._driver: Final = driver
         self._goal: Final = goal

@@ -22,7 +22,7 @@ from chainsim.users_protocols.protocol_run.process import Process
 from chainsim.users_protocols.protocol_run.trial import Trial
 
 
-class Goal:
+class ForkGoal:
     """Tracks the incumbent and the first decider, and classifies values and messages by them."""
 
     def __init__(self, driver: Driver) -> None:

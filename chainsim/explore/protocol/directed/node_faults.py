@@ -18,7 +18,7 @@ from typing import Final
 
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.goal import ForkGoal
 from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
 from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.protocol_run.messages import Message
@@ -45,7 +45,7 @@ MAX_BOOTS: Final = 6
 class NodeFaults:
     """Finds the moments at which a restart or a time-out makes a node contradict itself."""
 
-    def __init__(self, driver: Driver, goal: Goal, choices: Choices) -> None:
+    def __init__(self, driver: Driver, goal: ForkGoal, choices: Choices) -> None:
         self._driver: Final = driver
         self._goal: Final = goal
         self._choices: Final = choices

@@ -21,7 +21,7 @@ from chainsim.explore.protocol.directed.attacker import Attacker
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.forgery_trials import Gain
-from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.goal import ForkGoal
 from chainsim.explore.protocol.directed.message_pool import Envelope
 from chainsim.explore.protocol.directed.node_faults import NodeFaults
 from chainsim.explore.protocol.directed.time_outs import WAKE_UPS, TimeOuts, WakeUp
@@ -48,13 +48,13 @@ TIME_OUT_PERCENT: Final = 70
 """A node that still waits after its random quorum times out, since no more messages will come."""
 
 
-class Search:
+class SharedParts:
     """The components that all partitions of a run share."""
 
     def __init__(self, driver: Driver, choices: Choices) -> None:
         self.driver: Final = driver
         self.choices: Final = choices
-        self.goal: Final = Goal(driver)
+        self.goal: Final = ForkGoal(driver)
         self.node_faults: Final = NodeFaults(driver, self.goal, choices)
         self.time_outs: Final = TimeOuts(driver, self.node_faults, choices)
         self.attacker: Final = Attacker(driver, self.goal, choices)
@@ -87,7 +87,7 @@ class ActivePartition:
     """Runs one partition. The caller has chosen the group, and queued the messages for it that
     earlier partitions held back."""
 
-    def __init__(self, search: Search, options: PartitionOptions) -> None:
+    def __init__(self, search: SharedParts, options: PartitionOptions) -> None:
         self._search: Final = search
         self._driver: Final = search.driver
         self._goal: Final = search.goal

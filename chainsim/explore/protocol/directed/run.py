@@ -23,7 +23,11 @@ from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.forgery_trials import Gain
 from chainsim.explore.protocol.directed.message_pool import Envelope
-from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
+from chainsim.explore.protocol.directed.partition import (
+    ActivePartition,
+    PartitionOptions,
+    SharedParts,
+)
 from chainsim.explore.protocol.directed.profile import MAX_PHASES, ProtocolProfile
 from chainsim.explore.protocol.moves import TWINS
 from chainsim.users_protocols.protocol_run.kernel import Kernel
@@ -55,7 +59,7 @@ def learn_normal_case(kernel: Kernel, profile: ProtocolProfile, choices: Choices
     """Run the protocol without faults until it decides. Record in ``profile`` how many phases and
     rounds that took, and which kinds of message it used."""
     driver = Driver(kernel, profile)
-    partition = ActivePartition(Search(driver, choices), PartitionOptions())
+    partition = ActivePartition(SharedParts(driver, choices), PartitionOptions())
     partition.run(MAX_PHASES, max_rounds=len(kernel.ids))
     proposals = [message for message in kernel.sent if driver.values_of(message)]
     profile.decides = bool(kernel.log)
@@ -79,7 +83,7 @@ class DirectedRun:
         self._allowed: Final = allowed
         self._choices: Final = choices
         self._driver: Final = Driver(kernel, profile)
-        self._search: Final = Search(self._driver, choices)
+        self._search: Final = SharedParts(self._driver, choices)
         self._goal: Final = self._search.goal
         self._echoes_votes: Final = bool(kernel.byzantine) and ALTER in allowed
         self._forges: Final = self._echoes_votes and choices.chance(odds.FORGING_PERCENT)

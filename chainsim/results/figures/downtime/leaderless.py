@@ -2,7 +2,7 @@
 
 Such a network also stops if all its *leaders* (``consensus.leaders``) are down, although a quorum
 is up. The hours follow from failure and repair rates, without simulation. ``units`` are the
-validators, cities and owners that can fail, and an ``Outage`` stops some validators together.
+validators, cities and owners that can fail, and an ``JointOutage`` stops some validators together.
 ``halt`` is the number of failed validators at which the quorum is lost.
 
 ``cases`` splits the calculation by which cities with standby sites are down, so that the outages
@@ -16,7 +16,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import prod
 
 from chainsim.results.figures.downtime import exact
-from chainsim.results.figures.downtime.model import YEAR_HOURS, Layout, Outage, Unit
+from chainsim.results.figures.downtime.model import YEAR_HOURS, JointOutage, Layout, Unit
 from chainsim.results.figures.downtime.standby import NEGLIGIBLE, cases
 from scenarios.tables.standby_spec import Standby
 
@@ -59,8 +59,11 @@ def fully_led_hours(
 
 
 def _ways_to_stop(
-    leaders: Sequence[str], probability: float, down: frozenset[str], undecided: Sequence[Outage]
-) -> Iterator[tuple[float, frozenset[str], Sequence[Outage]]]:
+    leaders: Sequence[str],
+    probability: float,
+    down: frozenset[str],
+    undecided: Sequence[JointOutage],
+) -> Iterator[tuple[float, frozenset[str], Sequence[JointOutage]]]:
     """Yield disjoint ways for all ``leaders`` to be down, by the first outage that stops each.
 
     Each is (its probability, the validators known to be down, the outages that may or may not also
@@ -79,7 +82,7 @@ def _ways_to_stop(
 
 
 def _keeps_quorum(
-    ids: Sequence[str], down: frozenset[str], undecided: Sequence[Outage], halt: int
+    ids: Sequence[str], down: frozenset[str], undecided: Sequence[JointOutage], halt: int
 ) -> float:
     """The probability that a quorum is up, if the validators ``down`` have failed and each of the
     ``undecided`` outages may occur as well."""

@@ -49,7 +49,7 @@ class Unit(msgspec.Struct, frozen=True):
         return complex(self.mttr_us / (self.mtbf_us + self.mttr_us), STEP * self.failures_per_year)
 
 
-class Outage(NamedTuple):
+class JointOutage(NamedTuple):
     """Validators that are down together, independently of all other outages: a unit's failure, or
     one stage of it if some of its validators have standby sites."""
 
@@ -92,11 +92,11 @@ def add(one: Counts, other: Counts, cap: int) -> Counts:
 class Layout:
     """Which validators fail alone or together with a city or owner; sets of them are bit masks."""
 
-    def __init__(self, ids: Sequence[str], units: Iterable[Outage], halt: int) -> None:
+    def __init__(self, ids: Sequence[str], units: Iterable[JointOutage], halt: int) -> None:
         self.halt: Final = halt
         """The number of validators whose failure leaves no quorum."""
         self.everyone: Final = (1 << len(ids)) - 1
-        self.shared: Final[list[tuple[Outage, int]]] = []
+        self.shared: Final[list[tuple[JointOutage, int]]] = []
         """Cities and owners with their masks, largest first."""
         self._alike: Final[dict[complex, int]] = {}
         """The validators that fail alone, grouped by their probability."""

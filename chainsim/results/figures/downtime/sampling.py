@@ -19,7 +19,7 @@ from itertools import accumulate
 from statistics import stdev
 from typing import Final, NamedTuple
 
-from chainsim.results.figures.downtime.model import Layout, Outage, add
+from chainsim.results.figures.downtime.model import JointOutage, Layout, add
 from scenarios.support.rng import Stream
 
 BEAM: Final = 1000
@@ -40,7 +40,7 @@ class Combination(NamedTuple):
     probability: complex
     mask: int
     """The validators that are down, as a bit mask."""
-    failed: tuple[Outage, ...]
+    failed: tuple[JointOutage, ...]
 
 
 def largest(layout: Layout) -> list[tuple[float, Combination]]:

@@ -19,7 +19,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import expm1
 from typing import Final, NamedTuple
 
-from chainsim.results.figures.downtime.model import Outage, Unit
+from chainsim.results.figures.downtime.model import JointOutage, Unit
 from scenarios.tables.standby_spec import Standby
 
 NEGLIGIBLE: Final = 1e-13
@@ -31,7 +31,7 @@ class Case(NamedTuple):
 
     probability: complex
     cities: tuple[str, ...]
-    outages: list[Outage]
+    outages: list[JointOutage]
 
 
 def cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Case]:
@@ -43,7 +43,7 @@ def cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Ca
         after_us = {
             id_: standby.after for id_, standby in standbys.items() if standby.city not in names
         }
-        outages: list[Outage] = []
+        outages: list[JointOutage] = []
         for unit in units:
             if unit in failed:
                 outages += _stages(unit, after_us, given=unit.down)
@@ -66,7 +66,7 @@ def _subsets(units: Sequence[Unit]) -> list[tuple[complex, tuple[Unit, ...]]]:
     return subsets
 
 
-def _stages(unit: Unit, after_us: Mapping[str, int], given: complex = 1) -> Iterator[Outage]:
+def _stages(unit: Unit, after_us: Mapping[str, int], given: complex = 1) -> Iterator[JointOutage]:
     """Yield an outage for each stage of a unit's failures. ``after_us`` has the delay after which
     each validator resumes. If the case assumes that the unit is down, ``given`` is the probability
     of that, and the results are conditional on it."""
@@ -77,10 +77,12 @@ def _stages(unit: Unit, after_us: Mapping[str, int], given: complex = 1) -> Iter
         # failure's start. The rate of failures is not scaled, since every failure has such a start.
         share = -expm1(-age_us / unit.mttr_us)
         so_far = complex(unit.down.real * share, unit.down.imag) / given
-        yield Outage(unit.kind, unit.name, stopped, (so_far - younger) / (1 - younger))
+        yield JointOutage(unit.kind, unit.name, stopped, (so_far - younger) / (1 - younger))
         if so_far.real >= 1:  # no failure lasts that long
             return
         stopped = tuple(id_ for id_ in stopped if after_us.get(id_) != age_us)
         younger = so_far
     if stopped:
-        yield Outage(unit.kind, unit.name, stopped, (unit.down / given - younger) / (1 - younger))
+        yield JointOutage(
+            unit.kind, unit.name, stopped, (unit.down / given - younger) / (1 - younger)
+        )

@@ -27,7 +27,14 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.figures.downtime import exact
-from chainsim.results.figures.downtime.model import STEP, YEAR_HOURS, Layout, Outage, Unit, units_of
+from chainsim.results.figures.downtime.model import (
+    STEP,
+    YEAR_HOURS,
+    JointOutage,
+    Layout,
+    Unit,
+    units_of,
+)
 from chainsim.results.figures.downtime.standby import Case, cases
 from chainsim.results.figures.validators.coalitions import to_halt
 from consensus.types import Bound
@@ -202,7 +209,7 @@ def _down_together(
     )
 
 
-def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor:
+def _contributor(failed: Sequence[JointOutage], case: Case, halt: int) -> Contributor:
     """Describe a combination of failed cities and owners as a ``Contributor`` with zero hours."""
     covered = {id_ for unit in failed for id_ in unit.validators}
     needed = max(0, halt - len(covered))

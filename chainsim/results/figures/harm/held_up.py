@@ -44,10 +44,11 @@ FAR_LONGER: Final = 3
 """A wait outside the peak is reported if it is this many times the longest wait at the peak."""
 
 _Flow = list[tuple[int, int, int, Senders]]
-"""(time, amount, ``Wait.intended_us``, senders) of each settlement of one business in one asset."""
+"""(time, amount, ``HeldAmount.intended_us``, senders) of each settlement of one business in one
+asset."""
 
 
-class Wait(NamedTuple):
+class HeldAmount(NamedTuple):
     """An amount that was held up from ``from_us`` until just before ``until_us``."""
 
     from_us: int
@@ -123,7 +124,7 @@ def hold_ups(
     valuation: Valuation,
     turns: Turns,
     calendar: Calendar,
-    more: Iterable[Wait] = (),
+    more: Iterable[HeldAmount] = (),
 ) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
 
@@ -131,7 +132,7 @@ def hold_ups(
     ``more`` has the waits of payments that the table lacks.
     """
     rule = HoldUpRule(calendar, table.tolerance_us)
-    waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
+    waits = defaultdict[str, list[HeldAmount]](list, {valuation.home: []})
     for wait in chain(more, _waits_in(table, valuation)):
         period = wait.from_us, wait.until_us
         if rule.counts(*period) and not turns.explain(*period, wait.senders):
@@ -141,7 +142,7 @@ def hold_ups(
     )
 
 
-def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[Wait]:
+def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[HeldAmount]:
     """Yield the waits of a table's rows, however short they are."""
     expected, actual = _flows(table, valuation)
     debts = _debts(table)
@@ -206,7 +207,7 @@ def _flows(
     return expected, actual
 
 
-def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
+def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[HeldAmount]:
     """Yields the waits of one business by matching its expected amounts with its settled ones,
     oldest first. What never settled waits until ``NEVER_US``."""
     arrivals = iter(sorted(actual))
@@ -221,13 +222,13 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
                 )
             part = min(missing, available)
             if part:
-                yield Wait(expected_us, arrived_us, asset, part, intended_us, senders)
+                yield HeldAmount(expected_us, arrived_us, asset, part, intended_us, senders)
             missing -= part
             available -= part
 
 
 def _hold_up(
-    unit: str, waits: Sequence[Wait], days: DayValues, valuation: Valuation, rule: HoldUpRule
+    unit: str, waits: Sequence[HeldAmount], days: DayValues, valuation: Valuation, rule: HoldUpRule
 ) -> HoldUp:
     """Sum up the waits in one unit: the peak, and what is known of the waits at that moment."""
     if not waits:
@@ -267,7 +268,7 @@ def _hold_up(
     return hold_up
 
 
-def _peak_us(waits: Sequence[Wait], valuation: Valuation, rule: HoldUpRule) -> int:
+def _peak_us(waits: Sequence[HeldAmount], valuation: Valuation, rule: HoldUpRule) -> int:
     """The first moment at which the most value waits."""
     # Scale the exchange rates to integers, which stay exact and add much faster than fractions.
     rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
@@ -279,7 +280,7 @@ def _peak_us(waits: Sequence[Wait], valuation: Valuation, rule: HoldUpRule) -> i
     return peak_us
 
 
-def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
+def _mean_wait_us(waits: Sequence[HeldAmount], valuation: Valuation) -> int:
     """The mean length of these waits, weighted by value; 0 if there are none."""
     weighted = Counter[str]()
     for wait in waits:
@@ -287,11 +288,11 @@ def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
     return round(valuation.total(weighted) / valuation.total(_amounts(waits))) if waits else 0
 
 
-def _value(waits: Iterable[Wait], valuation: Valuation) -> int:
+def _value(waits: Iterable[HeldAmount], valuation: Valuation) -> int:
     return round(valuation.total(_amounts(waits)))
 
 
-def _amounts(waits: Iterable[Wait]) -> Counter[str]:
+def _amounts(waits: Iterable[HeldAmount]) -> Counter[str]:
     amounts = Counter[str]()
     for wait in waits:
         amounts[wait.asset] += wait.minor

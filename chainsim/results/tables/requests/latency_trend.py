@@ -54,7 +54,7 @@ DRAIN_US: Final = 60_000_000
 """A request that lacks a result this long after the load shows that the network fell behind."""
 
 
-class Wait(NamedTuple):
+class RequestWait(NamedTuple):
     """The wait of one request of the load. If it got no result, its latency is ``NEVER_US``."""
 
     due_us: int
@@ -85,7 +85,7 @@ def long_load_us(requests_per_hour: int) -> int:
 
 
 def trend_of(
-    waits: Sequence[Wait],
+    waits: Sequence[RequestWait],
     period: tuple[int, int],
     *,
     changes_us: Sequence[int],
@@ -157,11 +157,13 @@ def trend_of(
     return Trend(True, judged_us, Fraction(0), cleared_us=cleared_us)
 
 
-def _lacks_result(waits: Sequence[Wait]) -> bool:
+def _lacks_result(waits: Sequence[RequestWait]) -> bool:
     return any(wait.latency_us == NEVER_US for wait in waits)
 
 
-def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> list[list[int]]:
+def _parts(
+    waits: Sequence[RequestWait], since_us: int, until_us: int, count: int
+) -> list[list[int]]:
     """The latencies in each of ``count`` equal parts of a period."""
     parts: list[list[int]] = [[] for _ in range(count)]
     for due_us, latency_us, _ in waits:
@@ -170,7 +172,7 @@ def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> l
     return parts
 
 
-def _cleared_us(waits: Sequence[Wait], since_us: int, stop_us: int) -> int | None:
+def _cleared_us(waits: Sequence[RequestWait], since_us: int, stop_us: int) -> int | None:
     """Returns the time at which a fault's backlog had cleared. That is when the last unusually slow
     request got its result; the usual latency is taken from the load's last third.
 

@@ -24,7 +24,12 @@ from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.backlog import backlog_of
-from chainsim.results.tables.requests.latency_trend import Trend, Wait, long_load_us, trend_of
+from chainsim.results.tables.requests.latency_trend import (
+    RequestWait,
+    Trend,
+    long_load_us,
+    trend_of,
+)
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US, Spans
@@ -48,7 +53,7 @@ _WORST_FIRST: Final = (False, None, True)
 """The values of ``Trend.keeps_up``: fell behind, no verdict, kept up."""
 
 
-class Period(NamedTuple):
+class LoadPeriod(NamedTuple):
     """The results of the arrivals in one period of a load, such as one day's opening hours."""
 
     planned_us: tuple[int, int]
@@ -115,7 +120,7 @@ def _periods(
     rows: Sequence[RequestRow],
     planned: Sequence[tuple[int, int]],
     end_us: int,
-) -> Iterator[Period]:
+) -> Iterator[LoadPeriod]:
     """Yield the periods of a load. Each gets its own trend, because any backlog drains between
     them, for example overnight."""
     lag_us = workload.last_step_us
@@ -139,11 +144,11 @@ def _periods(
         trend = _worst_trend(requests, period_rows, judge)
         if any(row.reason == QUEUE_FULL for row in period_rows):  # The backlog can grow no further.
             trend = Trend(False, trend.judged_us, trend.growth or None)
-        yield Period((start_us, stop_us), period_rows, trend)
+        yield LoadPeriod((start_us, stop_us), period_rows, trend)
 
 
 def _worst_trend(
-    requests: Requests, rows: Sequence[RequestRow], judge: Callable[[Sequence[Wait]], Trend]
+    requests: Requests, rows: Sequence[RequestRow], judge: Callable[[Sequence[RequestWait]], Trend]
 ) -> Trend:
     """The trend of all ``rows``, unless the latency of one client grew and gives a worse verdict.
     The overall trend alone would miss a minority of clients that fall behind, as it uses
@@ -167,18 +172,18 @@ def _worst_trend(
     return worst._replace(growth=overall.growth or queued / (len(rows) - queued))
 
 
-def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
+def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[RequestWait]:
     """Yield the latency of each request, less the time in which its client was down."""
     for row in rows:
         if row.final_us is not None:
             down_us = requests.client_down_us(row)
-            yield Wait(row.due_us, row.final_us - row.due_us - down_us, down_us)
+            yield RequestWait(row.due_us, row.final_us - row.due_us - down_us, down_us)
         elif row.open and requests.end_us - 1 not in requests.downtime.get(row.client, Spans()):
-            yield Wait(row.due_us, NEVER_US)
+            yield RequestWait(row.due_us, NEVER_US)
 
 
 def _served(
-    requests: Requests, index: int, workload: Steady, periods: Sequence[Period]
+    requests: Requests, index: int, workload: Steady, periods: Sequence[LoadPeriod]
 ) -> ServedLoad:
     """Sum up the periods of a load. The period with the worst trend gives the verdict."""
     rows = [row for period in periods for row in period.rows]
@@ -228,7 +233,7 @@ def _served(
     return replace(load, keeps_up=True, kept_up_us=kept_up_us, cleared_us=cleared_us)
 
 
-def _pace(requests: Requests, workload: Steady, periods: Iterable[Period]) -> int | None:
+def _pace(requests: Requests, workload: Steady, periods: Iterable[LoadPeriod]) -> int | None:
     """The hourly rate of results from the first of each period to its last."""
     gaps = paced_us = 0
     for period in periods:
@@ -244,7 +249,7 @@ def _pace(requests: Requests, workload: Steady, periods: Iterable[Period]) -> in
     return round(Fraction(gaps * HOUR_US, paced_us)) if paced_us else None
 
 
-def _is_slow(requests: Requests, workload: Steady, period: Period) -> bool:
+def _is_slow(requests: Requests, workload: Steady, period: LoadPeriod) -> bool:
     """Whether a backlog built up in a period, and its results were incomplete or came too slowly.
     Only then is the pace a better estimate of the served rate than the count of results."""
     start_us, stop_us = (at_us + workload.last_step_us for at_us in period.planned_us)

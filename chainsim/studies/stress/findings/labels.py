@@ -99,7 +99,7 @@ def is_outage(setting: str) -> bool:
     return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
 
 
-class Case(NamedTuple):
+class CaseLabels(NamedTuple):
     """The labels of one combination of settings; each is empty if no such setting varies."""
 
     target: str
@@ -116,7 +116,7 @@ class Case(NamedTuple):
     """The values of the settings that choose the tested day: ``monday.csv``."""
 
 
-def cases(ranking: Ranking) -> dict[Point, Case]:
+def cases(ranking: Ranking) -> dict[Point, CaseLabels]:
     """The labels of each combination, in the order of the user's values."""
     first, others = ranking.rows[0].point, other_settings(ranking)
     index = start_index(first)
@@ -126,10 +126,10 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
     days = [place for place in others if DAY_PATH.fullmatch(parse_setting(first[place]).path)]
     remedies = {place: name for place, name in others.items() if place not in days}
 
-    def case(values: Sequence[str]) -> Case:
+    def case(values: Sequence[str]) -> CaseLabels:
         target = " + ".join(value for n, value in enumerate(values) if n not in (index, *others))
         brief = " and ".join(f"{name} {values[n]}" for n, name in nouns.items())
-        return Case(
+        return CaseLabels(
             target=target,
             start="" if index is None else values[index],
             alternative=" and ".join(

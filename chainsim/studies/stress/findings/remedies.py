@@ -26,7 +26,7 @@ from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import TotalHarm
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.findings.labels import Case, cases
+from chainsim.studies.stress.findings.labels import CaseLabels, cases
 from chainsim.studies.stress.findings.labels import labels as value_labels
 from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.ranking import Ranking
@@ -184,7 +184,7 @@ def _parsed_value(setting: str) -> object:
 
 
 def _largest_rise(
-    outages: Sequence[_Compared], index: int, labels: Mapping[Point, Case]
+    outages: Sequence[_Compared], index: int, labels: Mapping[Point, CaseLabels]
 ) -> Rise | None:
     """Return the outage that the setting at ``index`` worsens most; None if it worsens none."""
     rises = []

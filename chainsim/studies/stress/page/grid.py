@@ -59,7 +59,7 @@ class Line(NamedTuple):
     """The target's largest failed value on any day."""
 
 
-class Grid:
+class TargetGrid:
     """The table: ``lines`` for at most ``max_lines`` targets, a ``caption``, and a sentence on the
     remaining targets (``rest``)."""
 

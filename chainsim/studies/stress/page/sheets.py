@@ -33,7 +33,7 @@ from chainsim.studies.stress.findings.values import Outage
 from chainsim.studies.stress.findings.wording import Wording, wordings
 from chainsim.studies.stress.page import method
 from chainsim.studies.stress.page.design import Design
-from chainsim.studies.stress.page.grid import Grid
+from chainsim.studies.stress.page.grid import TargetGrid
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration
 from scenarios.values.units import MINUTE_US
@@ -49,7 +49,7 @@ class Sheet(NamedTuple):
     wording: Wording
     statements: list[Statement]
     curve: Markup
-    grid: Grid | None
+    grid: TargetGrid | None
 
 
 class Case(NamedTuple):
@@ -114,7 +114,7 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
         curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
     has_grid = section.worst and analysis.findings.scope.moves_outage
-    grid = Grid(analysis, wording, lines) if has_grid else None
+    grid = TargetGrid(analysis, wording, lines) if has_grid else None
     return Sheet(wording, list(statements(wording)), curve, grid)
 
 

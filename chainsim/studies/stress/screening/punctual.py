@@ -18,7 +18,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.figures.harm.held_up import Wait
+from chainsim.results.figures.harm.held_up import HeldAmount
 from chainsim.results.tables.settlements.movement import Movement, Plan
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.totals import Line, Sum
@@ -44,7 +44,7 @@ class Punctual:
         self._delayed: Final[dict[int, tuple[str, int, int, bool]]] = {}
         """For each delayed payment's step: (currency, value, delay, whether it is delayed anyway,
         that is, without faults too)."""
-        self.waits: Final[list[Wait]] = []
+        self.waits: Final[list[HeldAmount]] = []
         """The wait of each payment that the outage held up."""
 
     def copy(self) -> Punctual:
@@ -72,7 +72,9 @@ class Punctual:
             is_held_up = shift_us > self._tolerance_us
             self._delayed[payment.step] = asset, payment.amount, delay_us, not is_held_up
             if is_held_up:
-                wait = Wait(undisturbed_us, settled_us, asset, payment.amount, payment.planned_us)
+                wait = HeldAmount(
+                    undisturbed_us, settled_us, asset, payment.amount, payment.planned_us
+                )
                 self.waits.append(wait._replace(senders=((payment.payer, payment.planned_us),)))
         elif payment.step in self._delayed:
             del self._delayed[payment.step]

@@ -20,7 +20,7 @@ from chainsim.explore.exhaust.schedule import (
     schedule_of,
     write,
 )
-from chainsim.explore.exhaust.search import Coverage, Search, Stop
+from chainsim.explore.exhaust.search import Search, StatesCovered, Stop
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.simulation.patching import swapped
 from consensus.effects import Report
@@ -69,7 +69,7 @@ def outcomes(done: Search) -> set[tuple[object, ...]]:
 
 
 @cache
-def plain_search(*byzantine: str) -> tuple[Coverage, set[tuple[object, ...]]]:
+def plain_search(*byzantine: str) -> tuple[StatesCovered, set[tuple[object, ...]]]:
     done, _ = search(*byzantine, plain=True)
     return done.run(), outcomes(done)
 
@@ -221,7 +221,7 @@ def test_search_stops_at_the_memory_or_time_limit_with_partial_coverage() -> Non
 @pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_interrupted_search_returns_its_coverage_so_far() -> None:
-    def interrupt(_: Coverage) -> None:
+    def interrupt(_: StatesCovered) -> None:
         raise KeyboardInterrupt
 
     done, _ = search(plain=True)

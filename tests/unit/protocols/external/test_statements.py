@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
-from chainsim.report.replay.timeline import Timeline
+from chainsim.report.replay.timeline import TimelineCollector
 from chainsim.results.history.run_history import History
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
@@ -89,7 +89,7 @@ def test_report_timeline_ends_with_each_validator_in_its_final_term() -> None:
     crash = raft.scenario('kind = "crash"; node = "primary"; at = "2s"; for = "1s"')
     names, recorder = ("v0", "v1", "v2"), Recorder()
     committee = Committee(0, (Member(name, b"") for name in names))
-    timeline = Timeline(names, History(committee, declared(crash)))
+    timeline = TimelineCollector(names, History(committee, declared(crash)))
     timeline.listen(recorder)
     nodes = build(crash, recorder).run().end.nodes
     assert nodes["v0"].view >= 2

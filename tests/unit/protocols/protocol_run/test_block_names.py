@@ -188,7 +188,7 @@ def test_a_lie_on_another_nodes_message_survives_toml_and_is_told_as_a_copy(roun
         kernel.deliver(kernel.processes["n3"], lies.tell_content(liar, vote, json.dumps(content)))
     saved = load_text(brief_toml(scenario_of(kernel)))
     assert saved.schedule == scenario_of(kernel).schedule
-    finished = run_steps(saved, recovers=False, is_told=True)
+    finished = run_steps(saved, recovers=False, keeps_journal=True)
     last = Teller(finished.kernel).lines()[-1]
     assert (last.round, sentence(last)) == (
         round_,

@@ -10,7 +10,11 @@ from chainsim.examples import tendermint
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
+from chainsim.explore.protocol.directed.partition import (
+    ActivePartition,
+    PartitionOptions,
+    SharedParts,
+)
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.schedules import SETUP_EVENTS, Runs
 from chainsim.users_protocols.external import commands
@@ -49,7 +53,7 @@ def after_first_decision(kernel):
     """A search that has run until the first decision."""
     profile = ProtocolProfile()
     profile.gossip_kinds = frozenset({"Request", "Status"})
-    search = Search(Driver(kernel, profile), Choices(Stream(0, "test")))
+    search = SharedParts(Driver(kernel, profile), Choices(Stream(0, "test")))
     ActivePartition(search, PartitionOptions()).run(100, max_rounds=1)
     assert search.goal.first_decider is not None
     return search

@@ -144,7 +144,7 @@ def test_the_account_shows_where_a_lie_took_its_value_and_what_a_restart_lost():
         { kind = "restart", node = "n2" },
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
-    finished = run_steps(scenario, recovers=False, is_told=True)
+    finished = run_steps(scenario, recovers=False, keeps_journal=True)
     assert list(map(sentence, Teller(finished.kernel).lines()))[-2:] == [
         (
             "n1 lies, and sends Ping(round=1) to n3. In it, round was 2, and now comes from "
@@ -161,7 +161,7 @@ def test_a_field_that_changes_twice_is_told_by_its_value():
         { kind = "deliver", node = "n3", message = { from = "n1", type = "Ping", round = 1, lie = true } },
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
-    finished = run_steps(scenario, recovers=False, is_told=True)
+    finished = run_steps(scenario, recovers=False, keeps_journal=True)
     assert sentence(Teller(finished.kernel).lines()[-1]).endswith("round was 1, and is now 3.")
 
 
@@ -178,6 +178,8 @@ def test_no_message_on_an_ordered_link_is_told_before_a_restart_that_would_have_
         { kind = "submit", node = "n3", token = 2 },
         { kind = "deliver", node = "n2", message = { from = "n3", type = "Ping", round = 1 } },
     """
-    finished = run_steps(scheduled(f"{__name__}:Greeter", steps), recovers=False, is_told=True)
+    finished = run_steps(
+        scheduled(f"{__name__}:Greeter", steps), recovers=False, keeps_journal=True
+    )
     told = [(line.action, *line.nodes) for line in Teller(finished.kernel).lines()]
     assert told.index(("restart", "n2")) < told.index(("send", "n3"))
