@@ -25,6 +25,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.trace import records
+from chainsim.trace.entry_access import Obstacle
 from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import groups
 from consensus.declaration import LEADER_ELECTED
@@ -108,6 +109,16 @@ class Stretch(NamedTuple):
     mark: Mark
 
 
+class Waiter(NamedTuple):
+    """A client with an open request."""
+
+    since_us: int
+    client: NodeId
+    excused_until_us: int
+    """Until then, a problem of its own may keep the request from the network."""
+    obstacle: Obstacle | None
+
+
 NO_MARK: Final = Mark(LaneState.IDLE)
 _times = partial(array, "q")
 """Creates a compact array of 64-bit times."""
@@ -122,6 +133,7 @@ class LaneLog:
         self._requests: Final = simulation.measurement.log
         self.history: Final = self._requests.history
         self._voting: Final = simulation.measurement.service.voting
+        self._absences: Final = simulation.measurement.service.absences
         self._acts: Final[dict[tuple[NodeId, LaneState], array[int]]] = defaultdict(_times)
         """The times at which each node did something that takes only an instant."""
         self._conditions: Final[dict[NodeId, list[tuple[int, Mark]]]] = defaultdict(list)
@@ -133,6 +145,7 @@ class LaneLog:
         """Each node with the blocks that it has voted for and not executed yet."""
         self._open: Final[deque[RequestRow]] = deque()
         """The requests from the oldest open one on."""
+        self._open_by_client: Final[dict[NodeId, deque[RequestRow]]] = defaultdict(deque)
         self._oldest_changed_us: Final = _times([-1])
         """The times at which another request became the oldest open one."""
         self._oldest_us: Final = _times([NEVER_US])
@@ -211,6 +224,13 @@ class LaneLog:
     def oldest_open_us(self) -> int:
         """When the oldest open request was offered; ``NEVER_US`` if none is open."""
         return self._oldest_us[-1]
+
+    def waiters(self) -> Iterator[Waiter]:
+        """Yields each client that has an open request, with the time of its oldest."""
+        absences = self._absences
+        for client, requests in self._open_by_client.items():
+            since_us, obstacle = requests[0].offered_us or 0, absences.now.get(client)
+            yield Waiter(since_us, client, absences.excused_until_us(client), obstacle)
 
     @property
     def last_final_us(self) -> int:
@@ -313,6 +333,7 @@ class LaneLog:
     def _on_offered(self, record: records.Offered) -> None:
         if request := self._requests.rows.get((record.node, record.ticket)):
             self._open.append(request)
+            self._open_by_client[record.node].append(request)
             self._note_oldest(record)
 
     def _on_final(self, record: records.Final) -> None:
@@ -324,8 +345,12 @@ class LaneLog:
 
     def _note_oldest(self, record: records.Record) -> None:
         self._note_busy(record.at_us)
-        while self._open and not self._open[0].open:
-            self._open.popleft()
+        own = self._open_by_client[record.node]
+        for requests in (self._open, own):
+            while requests and not requests[0].open:
+                requests.popleft()
+        if not own:
+            del self._open_by_client[record.node]
         oldest_us = (self._open[0].offered_us or 0) if self._open else NEVER_US
         if oldest_us != self._oldest_us[-1]:
             self._oldest_changed_us.append(record.at_us)

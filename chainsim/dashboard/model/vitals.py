@@ -12,6 +12,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from chainsim.chain.browse.programme import Token
+from chainsim.dashboard.model.lanes import Waiter
 from chainsim.dashboard.model.probe import CUT
 from chainsim.dashboard.model.scene import Scene
 from chainsim.results.values.service.periods import OUTAGE_STATES
@@ -89,7 +90,9 @@ class Speed(NamedTuple):
     wait_us: int
     """The longest recent wait for finality, including that of open requests."""
     dry_us: int
-    """The time for which requests have waited without any becoming final."""
+    """The time for which the network has had requests without any becoming final."""
+    absent: list[Waiter]
+    """The clients that wait because of a problem of their own, the longest wait first."""
 
 
 def network_of(scene: Scene) -> Network:
@@ -192,15 +195,21 @@ def speed_of(scene: Scene) -> Speed:
     # A leader may wait for the block interval before it proposes.
     settings = scene.scenario.consensus
     limit_us = settings.request_timeout + settings.block_interval
-    is_overdue = now_us - max(lanes.oldest_open_us, last_block_us) > limit_us
-    dry_us = max(0, now_us - max(lanes.oldest_open_us, lanes.last_final_us))
+    # The network answers only for the time in which a client could reach it.
+    waiters = sorted(lanes.waiters())
+    owed_us = min((max(each.since_us, each.excused_until_us) for each in waiters), default=now_us)
+    is_overdue = now_us - max(owed_us, last_block_us) > limit_us
+    dry_us = max(0, now_us - max(owed_us, lanes.last_final_us))
+    absent = [
+        each for each in waiters if each.since_us + RECENT_US <= now_us < each.excused_until_us
+    ]
     if scene.mode == "OVER":
         flow = Flow.ENDED
     elif is_overdue or (state in OUTAGE_STATES and lanes.oldest_open_us <= now_us):
         flow = Flow.STALLED
     elif state == "saturated":
         flow = Flow.OVERLOADED
-    elif dry_us >= RECENT_US:
+    elif now_us - max(lanes.oldest_open_us, lanes.last_final_us) >= RECENT_US:
         flow = Flow.WAITING
     elif any(
         outage.is_over and now_us - outage.until_us < RECENT_US for outage in scene.outages[-1:]
@@ -208,4 +217,4 @@ def speed_of(scene: Scene) -> Speed:
         flow = Flow.RESUMED
     else:
         flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE
-    return Speed(flow, wait_us, dry_us)
+    return Speed(flow, wait_us, dry_us, absent)

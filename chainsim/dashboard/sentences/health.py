@@ -13,7 +13,8 @@ from enum import Enum, auto
 from msgspec.structs import replace
 
 from chainsim.dashboard.model import vitals
-from chainsim.dashboard.model.lanes import LaneState
+from chainsim.dashboard.model.lanes import LaneState, Waiter
+from chainsim.dashboard.model.market import parties
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
@@ -48,7 +49,9 @@ def causes(scene: Scene) -> Iterator[str]:
         yield from _fork(scene, scene.fork)
         return
     health, speed, margin = network_of(scene).health, speed_of(scene), scene.margin
-    is_stalled = speed.flow in (Flow.WAITING, Flow.STALLED)
+    is_dry = speed.flow is Flow.WAITING and speed.dry_us >= vitals.RECENT_US
+    is_stalled = is_dry or speed.flow is Flow.STALLED
+    absent = list(_absent(scene, speed.absent))
     stall = f"nothing final for {long_duration(speed.dry_us)}"
     if health is Health.STARTING:
         yield "The validators boot."
@@ -57,10 +60,14 @@ def causes(scene: Scene) -> Iterator[str]:
         who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
         if is_stalled:
             yield sentences([f"{stall}, although {who} part"])
-        elif troubles := list(money_troubles(scene)):
+            return
+        troubles = list(money_troubles(scene))
+        yield from (f"{clause}; {'; '.join(troubles) or f'{who} part'}." for clause in absent)
+        if troubles:
             yield f"{'; '.join(troubles)}, although {who} part."
             yield f"{troubles[0]}."
         else:
+            yield from (f"{clause}." for clause in absent)
             yield sentences([f"{who} part{_leadership(scene)}"])
             yield sentences([f"{who} part"])
         return
@@ -77,11 +84,27 @@ def causes(scene: Scene) -> Iterator[str]:
         text = lead + ("; ".join(clauses) or "the leader is being replaced")
         return f"{text}." if begins_with_name and not lead else sentences([text])
 
+    if health is Health.DEGRADED:
+        for level, clause in zip(Detail, absent, strict=False):
+            yield sentence([*_validators(scene, level), *_service(scene, level), clause])
     for level in Detail:
         yield sentence([*_validators(scene, level), *_service(scene, level)])
     shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene, Detail.NUMBERS)]
     for count in reversed(range(1, len(shortest))):
         yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
+
+
+def _absent(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
+    """Yields ever shorter clauses on the clients whose own problems hold up their requests."""
+    if waiters:
+        (since_us, client, _, obstacle), *others = waiters
+        name = scene.info.party(party_of(client))
+        name = name if party_of(client) == client else own_system(name)
+        state = parties.ABSENCES.get(obstacle.kind, "impaired") if obstacle else "reconnecting"
+        clause = f"{name} {'has' if obstacle and obstacle.kind == 'entry' else 'is'} {state}"
+        more = f" ({len(others):,} more absent)" if others else ""
+        yield f"{clause}, and has waited {long_duration(scene.now_us - since_us)}{more}"
+        yield clause + more
 
 
 def money_troubles(scene: Scene) -> Iterator[str]:

@@ -122,6 +122,12 @@ class Absences:
             first_us = min(first_us, left_us + self._back_off_us)
         return first_us
 
+    def excused_until_us(self, node: NodeId) -> int:
+        """Until when a client's own obstacle explains its wait, as in ``witnessed_us``."""
+        ended_us = NEVER_US if node in self.now else max(self._changes.get(node, [-NEVER_US]))
+        is_back = ended_us < self._answered_us.get(node, 0)
+        return ended_us if is_back else ended_us + self._back_off_us
+
     def are_only_some_clients(self, nodes: Collection[NodeId]) -> bool:
         """Whether ``nodes`` contains only clients, and at least one user is not among them."""
         are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
