@@ -93,6 +93,8 @@ class Statement(NamedTuple):
     briefs: tuple[str, ...] = ()
     """Shorter alternatives to ``text``, longest first, for when it must share the row of key
     hints."""
+    reasons: tuple[str, ...] = ()
+    """What went wrong in a run that fails or warns, the worst first."""
 
 
 class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -395,9 +397,10 @@ def statements(result: RunResult) -> list[Statement]:
         closing += "; time is up"
     phrases = [phrase.text for phrase in concern_phrases(result)]
     phrases += missed_aside(result)
-    concerns = "; ".join(
-        (*verdict.failures(result), *harms.money(result), *phrases, *verdict.proof(result))
-    )
+    reasons = (*verdict.failures(result), *harms.money(result), *phrases)
+    concerns = "; ".join((*reasons, *verdict.proof(result)))
+    if outcome.tone == "good":
+        reasons = ()
     # `closing` has the verdict and exit code, and `concerns` all that went wrong in the run.
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     # The short wording is shown in the warning colour too, so it must mention the warning.
@@ -408,7 +411,7 @@ def statements(result: RunResult) -> list[Statement]:
         how = "ignored" if outcome.violated == outcome.ignored else "expected"
         briefs.append(f"violation {how} by the scenario, exit 0")
     return [
-        Statement("RESULT", outcome.tone, first, (*briefs, f"exit {code}")),
+        Statement("RESULT", outcome.tone, first, (*briefs, f"exit {code}"), reasons),
         *(Statement("", outcome.tone, text) for text in rest),
     ]
 

@@ -133,7 +133,7 @@ def _key_row(scene: Scene, width: int, filler: str) -> Row:
 
 def _result(scene: Scene, width: int) -> Row:
     """The run's result or, for a replay, whether it matches the recording."""
-    for label, tone, text, briefs in reversed(scene.verdict):
+    for label, tone, text, briefs, _ in reversed(scene.verdict):
         if label:
             _, style = TONES[tone]
             # If the full text would take over half of the room, use one of its shorter wordings.

@@ -126,11 +126,11 @@ def notes(scene: Scene, width: int, height: int) -> list[Row]:
 def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
     """The notes on the run's result, and on whether a replay matches its recording."""
     rows = []
-    for label, tone, text, _ in statements:
+    for label, tone, text, *_ in statements:
         mark, style = TONES[tone]
         text_style = "warn" if tone == "warning" else ""
         rows += _paragraph(
-            label or "RESULT", style, f"{mark} {text}" if label else text, width, text_style
+            label or "DETAIL", style, f"{mark} {text}" if label else text, width, text_style
         )
     return rows
 

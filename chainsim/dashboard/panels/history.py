@@ -18,6 +18,7 @@ from rich.cells import cell_len
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import safety_of
+from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
 from chainsim.dashboard.sentences.fault_phrases import fault_phrase
@@ -43,6 +44,7 @@ class Rank(IntEnum):
     OUTAGE = auto()
     CHANGE = auto()
     MONEY = auto()
+    RESULT = auto()
     PLANNED = auto()
 
 
@@ -67,6 +69,7 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws a page of the history in the order of time. The first page has a fork, the faults
     that still last, the latest other faults, and then overloads and the longest outages."""
     entries = [*_faults(scene), *_service(scene), *_changes(scene), *_money(scene)]
+    entries += _result(scene)
     entries.sort(key=lambda entry: (entry.rank, -entry.weight, -entry.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
     used = 0
@@ -101,7 +104,7 @@ def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> 
     """Returns the entry's rows: time, mark and the wrapped ``text``, with the duration at the right
     edge. An entry that has ended is drawn dim."""
     time = "" if entry.at_us == NEVER_US else time_words(scene, entry.at_us)
-    label = "in total" if entry.rank is Rank.MONEY else time
+    label = {Rank.MONEY: "in total", Rank.RESULT: "result"}.get(entry.rank, time)
     # After the first day a time may include its day, which needs a wider column.
     head = f" {label:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
     style = "" if entry.rank is Rank.FORK or entry.length == _lasting(scene) else "dim"
@@ -210,6 +213,13 @@ def _changes(scene: Scene) -> Iterator[Entry]:
             yield Entry(record.at_us, Rank.ACTIVE, ("•", "warn"), record.text, _lasting(scene))
         elif isinstance(record, Notice):
             yield Entry(record.at_us, Rank.CHANGE, ("•", "lead"), record.text)
+
+
+def _result(scene: Scene) -> Iterator[Entry]:
+    """Yields the reasons why a finished run fails or warns."""
+    for result in scene.verdict:
+        for place, reason in enumerate(result.reasons):
+            yield Entry(NEVER_US, Rank.RESULT, TONES[result.tone], reason, weight=-place)
 
 
 def _money(scene: Scene) -> Iterator[Entry]:

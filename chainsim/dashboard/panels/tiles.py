@@ -17,7 +17,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health
 from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
-from chainsim.dashboard.sentences.health import causes, money_troubles
+from chainsim.dashboard.sentences.health import causes, money_troubles, result_reasons
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.window import may_hide_stop
@@ -81,8 +81,18 @@ def cause(scene: Scene, width: int) -> Row:
     hue = HUES[vitals.network_of(scene).health]
     if hue == "ok" and any(money_troubles(scene)):
         hue = "fail" if _money(scene).hue == "fail" else "warn"
+    wordings = causes(scene)
+    # The other views have a note on the result.
+    if (
+        hue == "ok"
+        and scene.tab == scene.info.tabs[0]
+        and scene.verdict
+        and scene.verdict[0].reasons
+    ):
+        hue = "fail" if scene.verdict[0].tone == "bad" else "warn"
+        wordings = result_reasons(scene.verdict[0])
     style = f"{hue}.bold" if hue in ("warn", "fail") else ""
-    return row("  ", span(fitting(causes(scene), width - 2), style))
+    return row("  ", span(fitting(wordings, width - 2), style))
 
 
 def _box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:

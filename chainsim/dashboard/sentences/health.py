@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.model import vitals
 from chainsim.dashboard.model.lanes import LaneState, Waiter
 from chainsim.dashboard.model.market import parties
-from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.situation import names_of, time_words
@@ -105,6 +105,15 @@ def _absent(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
         more = f" ({len(others):,} more absent)" if others else ""
         yield f"{clause}, and has waited {long_duration(scene.now_us - since_us)}{more}"
         yield clause + more
+
+
+def result_reasons(result: Statement) -> Iterator[str]:
+    """Yields ever shorter wordings of the reasons why a finished run fails or warns."""
+    lead, reasons = "Failure" if result.tone == "bad" else "Warning", result.reasons
+    yield f"{lead}: {'; '.join(reasons)}."
+    for count in reversed(range(1, len(reasons))):
+        yield f"{lead}: {'; '.join(reasons[:count])}; {len(reasons) - count} more."
+    yield f"{lead}: the history gives {plural(len(reasons), 'reason')}."
 
 
 def money_troubles(scene: Scene) -> Iterator[str]:
