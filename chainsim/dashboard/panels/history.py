@@ -22,7 +22,7 @@ from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
 from chainsim.dashboard.sentences.fault_phrases import fault_phrase
-from chainsim.dashboard.sentences.situation import time_words
+from chainsim.dashboard.sentences.situation import request_of, time_words
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
@@ -170,7 +170,7 @@ def _faults(scene: Scene) -> Iterator[Entry]:
 
 
 def _service(scene: Scene) -> Iterator[Entry]:
-    """Yields the outages, the overloads, the shortfalls of vaults and the fork."""
+    """Yields the outages, the overloads, the shortfalls of vaults, censorship and the fork."""
     for outage in scene.outages:
         length = long_duration(outage.length_us) if outage.is_over else _lasting(scene)
         text = "stopped: quorum lost" if outage.origin.state == "no-quorum" else "service stopped"
@@ -187,6 +187,12 @@ def _service(scene: Scene) -> Iterator[Entry]:
             length = long_duration(shortfall.until_us - shortfall.from_us)
         text = f"{name}, at worst {ppm_percent(shortfall.lowest.backed_ppm)} backed"
         yield Entry(shortfall.from_us or NEVER_US, rank, ("•", "warn"), text, length, name)
+    if scene.kept_out:
+        first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
+        text = (
+            f"{request_of(scene, first)}{f' and {len(others):,} more' if others else ''} kept out"
+        )
+        yield Entry(first.sent_us, Rank.ACTIVE, BYZANTINE, text, _lasting(scene))
     if fork := scene.fork:
         yield Entry(fork.at_us, Rank.FORK, ("•", "bad"), f"ledger forked at block {fork.height:,}")
 

@@ -25,7 +25,7 @@ from chainsim.support.text.holder_limits import LABELS, usage
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import ppm_percent
 from nodes.ledger.limit_use import HolderLimit
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import LOST_LICENCES, UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}
 """Display texts for the licence states whose own names would be unclear."""
@@ -42,13 +42,18 @@ def cap_gauge(scene: Scene) -> str:
     return f"{bar(used.minor, cap.minor, 10)} {part} of {whole}"
 
 
-def licences(scene: Scene, width: int) -> list[Row]:
-    """Lists the exchanges by the state of their licence."""
+def licences(scene: Scene, width: int, *, lost: bool | None = None) -> list[Row]:
+    """Lists the exchanges by the state of their licence. ``lost`` selects those that have lost it,
+    or the others."""
     firms = defaultdict(list)
     for firm in scene.register.programme.exchanges:
-        firms[LICENCES.get(firm.licence, firm.licence.lower())].append(scene.info.party(firm.id))
+        if lost in (None, firm.licence in LOST_LICENCES):
+            firms[LICENCES.get(firm.licence, firm.licence.lower())].append(
+                scene.info.party(firm.id)
+            )
     text = "; ".join(f"{state}: {', '.join(first_few(names))}" for state, names in firms.items())
-    return [row(f" {line}") for line in wrapped(text, width - 1, len(text))]
+    style = "warn" if lost else ""
+    return [row(span(f" {line}", style)) for line in wrapped(text, width - 1, len(text))]
 
 
 def warnings(scene: Scene, width: int) -> list[Row]:

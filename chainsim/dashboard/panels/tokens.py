@@ -38,7 +38,13 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
             title = span(" forked ledger ", "bad")
     elif scene.info.has_series and scene.register.groups:
         note, rows = _cap(scene, width), _table(scene, width)
-        extras = limits(scene, width) + (licences(scene, width) if width >= WIDE else [])
+        # A lost licence stays in sight, even if that hides the last tokens.
+        lost = licences(scene, width, lost=True)
+        place = max(1, height - 1 - len(lost))
+        rows[place:place] = lost
+        extras = limits(scene, width) + (
+            licences(scene, width, lost=False) if width >= WIDE else []
+        )
     else:
         issued = scene.model.money.issued.items()
         table = [

@@ -18,7 +18,7 @@ from chainsim.dashboard.model.market import parties
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
-from chainsim.dashboard.sentences.situation import names_of, time_words
+from chainsim.dashboard.sentences.situation import names_of, request_of, time_words
 from chainsim.report.wording.names import own_system
 from chainsim.report.wording.network.fork import guilt
 from chainsim.results.values.fork import Fork
@@ -189,6 +189,9 @@ def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> s
     troubles = [scene.troubles[node] for node in ids]
     mark = troubles[0].mark
     if mark.state is LaneState.CHEATS and mark.fault is not None and not ids[1:]:
+        if kept_out := [request for request in scene.kept_out if ids[0] in request.by]:
+            oldest = min(kept_out, key=lambda request: request.sent_us)
+            return f": it keeps out the {request_of(scene, oldest)}"
         deed = deed_of(scene, ids[0], mark.fault)
         return f": it {deed}" if deed else ", but has made no attack yet"
     starts_us = {trouble.from_us for trouble in troubles}

@@ -16,6 +16,7 @@ from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.view_causes import why
+from chainsim.results.history.service.censors import KeptOut
 from chainsim.support.text.names import NODES_NAMED, fit_names
 from chainsim.support.text.prose import listed, spelled
 from chainsim.support.text.quantities import plural, seconds
@@ -158,6 +159,11 @@ def _waits_for(scene: Scene, ballot: Ballot) -> str:
     return f"for an honest validator to receive enough equal {votes[-1]} votes"
 
 
+def request_of(scene: Scene, request: KeptOut) -> str:
+    """Names a censored request, as in ``BID of bank-b``."""
+    return f"{request.type} of {scene.info.party_names.get(request.party, request.party)}"
+
+
 def censorship(scene: Scene) -> str:
     """Says which pending request has been censored for longest, and by which validators."""
     if not scene.kept_out:
@@ -166,8 +172,7 @@ def censorship(scene: Scene) -> str:
     who = listed([scene.info.name(id_) for id_ in first.by])
     if len(who) > CENSOR_CELLS:
         who = names_of(scene, first.by)
-    party = scene.info.party_names.get(first.party, first.party)
-    text = f"{who} {'keep' if first.by[1:] else 'keeps'} out the {first.type} of {party}"
+    text = f"{who} {'keep' if first.by[1:] else 'keeps'} out the {request_of(scene, first)}"
     text += f", sent {waited(scene, first.sent_us)} ago"
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 
