@@ -21,7 +21,8 @@ pytestmark = pytest.mark.slow
 SIZES = ((60, 20), (80, 24), (120, 36), (160, 48))
 TILES = {
     "network": r"(STARTING|HEALTHY|DEGRADED|STOPPED|FORKED); \S",
-    "quorum": r"(\d+ SPARE|NO SPARE|LOST|NO LEADER); (\d+ [a-z ]+, need \d+|too few links)",
+    "quorum": r"(\d+ SPARE|NO SPARE|LOST|NO LEADER); (\d+ [a-z ]+, need \d+|too few links)"
+    r"|UNRELIABLE; (needs faulty votes|\d+ [a-z ]+, need \d+|too few links)",
     "money": r"(SAFE|NOT SAFE|SHORTFALL); \S",
     "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|STALLED|ENDED); (wait \d|no request)",
 }

@@ -36,7 +36,7 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
     heat = _bars(waits_us, height // 2, "heat", MIN_WAIT_SCALE_US)
     rows = []
     for titles, peak, bars in (
-        (("final per second", "final"), rate, flow),
+        (("final requests", "final"), rate, flow),
         (("wait for finality", "wait"), short_wait(max(waits_us)), heat),
     ):
         label = row(

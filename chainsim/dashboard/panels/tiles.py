@@ -156,7 +156,11 @@ def _quorum(scene: Scene) -> Tile:
     if quorum.spare < 0:
         word, hue, aside = "LOST", "fail", "a new leader restores it"
     if margin.halted:
-        aside = "relies on faulty votes" if margin.needs_byzantine else f"{margin.short} missing"
+        aside = f"{margin.short} missing"
+    if margin.needs_byzantine:  # Blocks may still become final, so the quorum isn't lost.
+        word, aside = "UNRELIABLE", "needs faulty votes"
+        if not (scene.fork or quorum.lacks_leader):
+            figures, aside = [aside], f"{quorum.voting} usable, need {quorum.needed}"
     if quorum.lacks_leader:
         word, hue = "NO LEADER", "fail"
         aside = f"only {names_of(scene, scene.committee.leaders)} may lead"
@@ -178,7 +182,9 @@ def _money(scene: Scene) -> Tile:
     safety = vitals.safety_of(scene)
     broken = sum(check.is_unsafe for check in scene.properties)
     holding = sum(not (check.breaches or check.unjudged) for check in scene.properties)
-    aside = f"{plural(broken, 'check')} violated" if broken else f"{holding} checks hold"
+    aside = "1 check holds" if holding == 1 else f"{holding} checks hold"
+    if broken:
+        aside = f"{plural(broken, 'check')} violated"
     if not safety.is_safe:
         figure = aside if broken else "the books are wrong"
         if scene.fork:

@@ -60,7 +60,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
         ),
         (
             [CRASH + '["v3"]', 'kind = "byzantine"; behaviour = "false-reply"; node = "v1"'],
-            "LOST; 2 usable, need 3",
+            "UNRELIABLE; needs faulty votes",
             "",
         ),
         (
