@@ -17,7 +17,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import safety_of
+from chainsim.dashboard.model.vitals import Health, network_of, safety_of
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
@@ -224,7 +224,11 @@ def _changes(scene: Scene) -> Iterator[Entry]:
 def _result(scene: Scene) -> Iterator[Entry]:
     """Yields the reasons why a finished run fails or warns."""
     for result in scene.verdict:
-        for place, reason in enumerate(result.reasons):
+        reasons = result.reasons
+        # The sentence below the tiles has the first warning, so the others get the scarce rows.
+        if result.tone == "warning" and network_of(scene).health is Health.HEALTHY:
+            reasons = reasons[1:] + reasons[:1]
+        for place, reason in enumerate(reasons):
             yield Entry(NEVER_US, Rank.RESULT, TONES[result.tone], reason, weight=-place)
 
 

@@ -113,7 +113,9 @@ def result_reasons(result: Statement) -> Iterator[str]:
     yield f"{lead}: {'; '.join(reasons)}."
     for count in reversed(range(1, len(reasons))):
         yield f"{lead}: {'; '.join(reasons[:count])}; {len(reasons) - count} more."
-    yield f"{lead}: the history gives {plural(len(reasons), 'reason')}."
+    words = reasons[0].split()
+    for count in range(len(words), 0, -1):
+        yield f"{lead}: {' '.join(words[:count])}… (see history)."
 
 
 def money_troubles(scene: Scene) -> Iterator[str]:
