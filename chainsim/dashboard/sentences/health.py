@@ -84,7 +84,8 @@ def causes(scene: Scene) -> Iterator[str]:
         text = lead + ("; ".join(clauses) or "the leader is being replaced")
         return f"{text}." if begins_with_name and not lead else sentences([text])
 
-    if health is Health.DEGRADED:
+    # In the other views, a longer sentence would take rows from the list of what is due.
+    if health is Health.DEGRADED and scene.tab == scene.info.tabs[0]:
         for level, clause in zip(Detail, absent, strict=False):
             yield sentence([*_validators(scene, level), *_service(scene, level), clause])
     for level in Detail:

@@ -16,7 +16,7 @@ from tests.unit.dashboard.support import (
     tile,
     until,
 )
-from tests.unit.dashboard.test_opening_words import FAST, ended, paused, with_fault
+from tests.unit.dashboard.test_opening_words import FAST, ended, paused
 
 pytestmark = pytest.mark.slow
 
@@ -117,6 +117,6 @@ def test_quorum_that_needs_byzantine_votes_is_not_lost() -> None:
 
 
 def test_chart_has_no_unit_in_its_title_and_one_check_is_singular() -> None:
-    text = screen(paused(with_fault('kind = "crash"\nnode = "v1"'), 0), 200, 60)
+    text = screen(paused(day(B_PAYS, B_DOWN), at(10.75)), 200, 60)
     assert "per second" not in text
-    assert " 1 checks " not in text
+    assert " 1 check holds " in text
