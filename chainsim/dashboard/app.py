@@ -30,7 +30,7 @@ from scenarios.syntax.typed_line import split_line, unquoted
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
-"""Key -> page step in the help, in menus, in an opened block and in a page of ``show``."""
+"""Key -> the number of pages to turn, in an overlay that has several pages."""
 WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
 """Typed command -> the key that does the same."""
 BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
@@ -56,7 +56,7 @@ class App(Controls):
         """Whether the user has asked to quit."""
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
-        self._typed_ahead: Final[deque[str]] = deque()
+        self._typed_ahead: Final[deque[str]] = deque()  # the keys pressed during a seek
         self._commands: Final[list[str]] = []
         """The commands typed so far, for the prompt's history."""
 
@@ -136,7 +136,8 @@ class App(Controls):
 
     def _progress(self) -> object:
         """Returns a value that changes whenever the shown block, its votes or the validators'
-        progress bars change. A *ballot* is the voting on one block."""
+        progress bars change, so that ``step`` stops there. A *ballot* is the voting on one
+        block."""
         model = self.run.model
         ballot = model.ballots.shown(model.height, self._chosen)
         if ballot is None:
@@ -188,7 +189,8 @@ class App(Controls):
             self._history.forget(self.run.next_us)
             self._commands.append(first)
             self.player.playing |= was_over  # a command resumes a run that had ended
-        # Queue the other commands as pasted text, since the first may have started a seek.
+        # The first command may have started a seek, which the others must wait for. So queue them
+        # as if the user had pasted them and pressed Enter. (``extendleft`` reverses the order.)
         if rest:
             self._typed_ahead.extendleft(("enter", PASTE + "; ".join(rest)))
 

@@ -1,11 +1,12 @@
 """Speeds up long outages by skipping the clients' retransmissions while no block can be decided.
 
 When crashes leave no quorum, or no validator to lead it, the clients repeat their requests over and
-over. The module ``skipping`` can't jump over that time, because new requests keep arriving. But a
-retransmission has no effect if each validator is either down, or has the request and ignores a
-repetition. A client with only such requests is *parked*: its timer stops, and its retransmissions
-are only counted. The timer resumes its original rhythm when the client has something else to do or
-a fault changes.
+over. The simulator can jump over idle time (see ``skipping``), but not while new requests arrive.
+
+A retransmission has no effect, though, if each validator is either down, or has the request and
+ignores a repetition. A client with only such requests is *parked*: its timer stops, and the
+messages that it would have sent are only counted. The timer resumes its original rhythm when the
+client has something else to do or a fault changes.
 
 Parking never looks at future events. So the retransmissions that would be in flight when a
 validator restarts are missing, and the result is an estimate. Only long runs with random latencies
@@ -103,7 +104,8 @@ class Retransmissions:
         )
 
     def _handle(self, host: SimHost, event: Event) -> list[Effect]:
-        """Pass an event to a parked client. It stays parked if it only queues a submission."""
+        """Pass an event to a parked client, and release the client if it responds with any effect.
+        A new submission that is merely queued has none."""
         delay_us = self._advance(event.now_us, host)
         effects = self._parked[host].client.handle(event)
         if effects:

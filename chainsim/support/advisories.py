@@ -1,11 +1,12 @@
 """Defines and issues chainsim's *advisories*: warnings that don't become errors under ``-W error``.
 
-An advisory tells a user that a scenario or test may not do what was intended. Programs and tests
-that passed under ``-W error`` with an earlier release must still pass. So an ``error`` filter
-applies to these classes only if it names them; a *blanket* one, which names a base class such as
-``Warning``, merely shows the warning. Other filters apply as usual.
+An advisory tells a user that a scenario or test may not do what was intended. A new advisory must
+not break programs and tests that passed under ``-W error`` with an earlier release. So an ``error``
+filter raises one of these warnings only if it names that very class. Under a *blanket* ``error``
+filter, which names a base class such as ``Warning``, the warning is merely shown. Other filters
+apply as usual.
 
-Issue any further warning as ``advise(Advice(text))``.
+To add a new warning to chainsim, use ``advise(Advice(text))``.
 
 The pytest plugin loads this module in any project, so loading it imports nothing else of chainsim.
 """
@@ -112,9 +113,9 @@ def _filters() -> Any:
 def _exempt(category: type[Warning]) -> None:
     """Change the current filters, so that ``category`` skips the blanket ``error`` filters.
 
-    The first filter that matches a warning decides. Those that cover the class are therefore
-    repeated in front, for this class alone and in their order. The blanket ones come last among
-    these, and show the warning instead of raising it.
+    The first filter that matches a warning decides. So each filter that applies to ``category`` is
+    copied to the front, narrowed to that class. The copies keep their order, except that those of
+    blanket ``error`` filters come last, and show the warning instead of raising it.
     """
     filters = _filters()
     kept, softened = [], []

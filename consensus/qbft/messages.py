@@ -1,8 +1,8 @@
 """QBFT's own messages, and the proof of a decision.
 
 Fields have PBFT's names: ``view`` is the round, and ``sequence`` the height. A message's ``body()``
-returns the fields that are signed, and ``uncovered`` describes any attached data that is not. Rule
-numbers refer to ``consensus/qbft/README.md``.
+returns the fields that are signed. ``uncovered`` is a phrase for any attached data that the
+signature doesn't cover, or empty. Rule numbers refer to ``consensus/qbft/README.md``.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Prepare(Vote, frozen=True, dict=True, tag="prepare"):
 
 
 class Commit(Vote, frozen=True, dict=True, tag="commit"):
-    """A validator's seal: its vote that it has prepared the block ``digest`` in this round."""
+    """A validator's vote that it has prepared the block ``digest``. QBFT calls it a commit seal."""
 
     TYPE: ClassVar[str] = "commit"
 

@@ -103,7 +103,8 @@ class Intent(msgspec.Struct, frozen=True):
     """The encoded transaction; empty for a request that is known only from a trace."""
     reference: str = ""
     written: bytes = b""
-    """The digest of the fields as typed, which stays the same when a time like "+20s" moves on."""
+    """The digest of the fields as the operator typed them. Unlike ``operation``, it is the same
+    each time that a transaction with a relative time such as "+20s" is submitted."""
     on_ledger: bool = False
     """Whether the request carries the reference, so that sending it again is harmless."""
     relative: tuple[str, ...] = ()
@@ -160,14 +161,17 @@ class Intents:
         *,
         concurrent: bool = False,
     ) -> tuple[list[Intent], set[int]]:
-        """Records a submission; returns the intents to send, and the tickets of those already sent.
+        """Records a call, and decides which of its ``orders`` (transactions) must be sent.
 
-        New intents get the chain of ``first``, and consecutive tickets from ``first.ticket``.
-        ``pending`` are the request numbers that the client still retransmits. Unless the
-        submission is ``concurrent``, it is refused if it doesn't repeat them all.
+        Returns the intents to send, and the tickets of earlier intents that the call just repeats.
+        ``first`` is a template: new intents get its chain, and consecutive tickets from its ticket.
+        ``pending`` has the request numbers that the client still retransmits.
+
+        Raises ``Unusable`` if an earlier request has no result and this call doesn't repeat it. A
+        ``concurrent`` call may leave the ``pending`` ones running.
         """
         call, to_send = list[Intent](), list[Intent]()
-        known, settled = set[int](), dict[int, Result]()
+        repeated, settled = set[int](), dict[int, Result]()  # settled: ticket -> result to record
         for ticket, order in enumerate(orders, first.ticket):
             intent = Intent(
                 ticket,
@@ -194,12 +198,12 @@ class Intents:
                     )
             else:
                 intent = first_use
-                known.add(first_use.ticket)
+                repeated.add(first_use.ticket)
             call.append(intent)
         for intent in self.open(first.chain):
             if concurrent and self.result(intent).number in pending:
                 continue
-            if intent.ticket not in known and intent.ticket not in settled:
+            if intent.ticket not in repeated and intent.ticket not in settled:
                 raise Unusable(
                     f"request {self.result(intent).number} of an earlier call has no result yet, "
                     "so nothing new was sent. Wait for it: chainsim submit "
@@ -208,10 +212,11 @@ class Intents:
         self.begin(call)
         for ticket, result in settled.items():
             self.update(ticket, result)
-        return to_send, known
+        return to_send, repeated
 
     def _is_in_doubt(self, intent: Intent, first: Intent, pending: Collection[int]) -> bool:
-        """Whether only the ledger can tell a sent transaction's outcome, as after a recovery."""
+        """Whether only the ledger can tell what became of a sent intent. That is so if it went to
+        an earlier chain, or if it has no result and the client has stopped retransmitting it."""
         if intent.ticket in self.unsigned:
             return False
         result = self.result(intent)
@@ -246,7 +251,8 @@ class Intents:
         return self.results.get(intent.ticket) or Result()
 
     def holder(self, reference: str) -> Intent | None:
-        """Returns the latest queued or sent intent that may have used up ``reference``, if any."""
+        """Returns the latest intent that may have used up ``reference``, if any. An intent doesn't
+        count if it will never be sent, or if its result shows that the reference is still free."""
         for intent in reversed(self._by_reference.get(reference, {}).values()):
             if intent.ticket in self.unsigned:
                 return intent

@@ -4,12 +4,13 @@ An *intent* is a transaction that the party has recorded for sending. It may hav
 idempotency key that the ledger executes only once. Reusing a reference with the same content is a
 *repetition*, which returns the first result. Reusing it with other content is a *conflict*.
 
-The ledger compares exact contents, but a relative time such as ``"+600s"`` differs in each
-submission. If the folder has lost its record of the first submission, the client therefore fetches
-that transaction from the validators, and compares all other fields itself.
+The ledger compares exact contents. But a deadline given as ``"+600s"`` becomes a different
+timestamp in each submission, so the ledger takes an honest repetition for a conflict (``E_DUP``).
+Normally the party's own record of the first submission settles the matter. If that record is lost,
+the client fetches the first transaction from the validators, and compares the other fields itself.
 
-Such a repeated request moves no money. ``chainsim export`` shows it with the code ``REPEAT``, or
-with ``E_DUP`` if its body differs, as a relative time always does.
+A repetition moves no money. ``chainsim export`` shows the ledger's view of it: the code ``REPEAT``,
+or ``E_DUP`` if a relative time made its content differ.
 """
 
 from __future__ import annotations
@@ -30,12 +31,13 @@ from scenarios.values.units import LIFTED
 
 
 def to_sign(intent: Intent) -> bytes:
-    """Returns the encoded transaction to sign, with its reference if the ledger stores those."""
+    """Returns the encoded transaction to sign. It includes the reference if ``intent.on_ledger``
+    says that the ledger stores references."""
     transaction = decode(intent.operation)
     if transaction is None or not (intent.reference and intent.on_ledger):
         return intent.operation
     if isinstance(transaction.body, RulesUpgrade):
-        return intent.operation  # the ledger refuses it with a reference; repeating it is harmless
+        return intent.operation  # an upgrade can't have a reference, and is harmless to repeat
     return replace(transaction, reference=intent.reference).encode()
 
 
@@ -55,7 +57,8 @@ def result_from(first: Referenced) -> Result:
 
 
 def needs_lookup(intent: Intent, result: Result) -> bool:
-    """Whether ``result`` is incomplete until the intent's reference is looked up on the ledger."""
+    """Whether the client must look up the intent's reference on the ledger to complete ``result``.
+    That is so for a conflict with an unknown first use, and if validators forgot the result."""
     is_unexplained = is_conflict(result) and result.number is not None and result.first is None
     return bool(intent.reference and intent.on_ledger) and (
         is_unexplained or result.detail == FORGOTTEN
@@ -92,7 +95,8 @@ def named(result: Result, transaction: Transaction | None) -> Result:
     if transaction is None or result.type:
         return result
     body = _hexadecimal(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))
-    # Here None means that a limit is removed, so it is shown rather than left out as a default.
+    # ``_hexadecimal`` drops fields that are None. In a change of a security's holder limits, None
+    # means that the limit is lifted, so put those fields back.
     if isinstance(transaction.body, SeriesRestrict):
         body |= dict.fromkeys(transaction.body.lifted, LIFTED)
     return replace(result, type=body.pop("type"), body=body)

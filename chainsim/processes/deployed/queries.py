@@ -78,7 +78,8 @@ class Answer(msgspec.Struct, frozen=True):
     """None if the account doesn't exist, or the party may not read it."""
     receipt: Referenced | None = None
     due: routine.Due | msgspec.UnsetType = msgspec.UNSET
-    """Unset in other answers, so that earlier releases encode and verify the same bytes."""
+    """Unset in other answers. It is then left out of the signed bytes, so releases that don't know
+    this field can still verify the signature."""
 
 
 class PaymentState(msgspec.Struct, frozen=True):
@@ -95,10 +96,11 @@ class _Signed(msgspec.Struct, frozen=True):
     answer: Answer
     signature: bytes
     operation: bytes = b""
-    """The encoded transaction of the answer's receipt, whose digest proves it. May be empty."""
+    """The encoded transaction to which the receipt belongs, or empty. It needs no signature,
+    because the signed receipt has its digest."""
     payment: PaymentState | None = None
-    """The payment of that receipt at the validator's tip. Only the connection authenticates it,
-    because parties of earlier releases must be able to verify the signature."""
+    """The current state of the payment that this transaction queued. It is outside the signature,
+    which earlier releases must still verify; only the connection authenticates it."""
 
 
 _QUESTIONS: Final = msgspec.msgpack.Decoder(Question)
@@ -174,16 +176,18 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
 
 
 def only_as_number(number: int) -> str:
-    """Returns a subject that can only mean a request number: zeros pad it beyond any reference."""
+    """Formats a request number as a question's ``subject``. It is padded with zeros until it is too
+    long for a reference, so that it can't be mistaken for a reference such as "17"."""
     return str(number).zfill(MAX_REFERENCE + 1)
 
 
 def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenced | None:
     """Finds a party's receipt by reference, or by request number if its block is still stored."""
     chain = node.ledger.genesis.hash
-    first = node.ledger.get(REFERENCE, party, subject)
-    if first is not None:
-        return first if first.chain != chain or first.height <= height else None
+    stored = node.ledger.get(REFERENCE, party, subject)
+    if stored is not None:
+        # A receipt inherited from an earlier chain predates every height of this chain.
+        return stored if stored.chain != chain or stored.height <= height else None
     number = subject.lstrip("0")
     if not number.isdecimal():
         return None
@@ -258,8 +262,9 @@ class Inquiry:
                 await until(lambda: self._tips.keys() >= set(endpoint.connected))
             tips = set(self._tips.values())
             self._asked = {height for height in tips if height >= self._floor}
-            # Any f+1 validators overlap a quorum, so its highest tip also covers the payments that
-            # were confirmed to other parties.
+            # Prefer a fresh answer: wait for the tips of a quorum, and demand the highest. A result
+            # that any party has seen was executed by f+1 validators, and a quorum includes one of
+            # them, so that tip covers every confirmed payment.
             lowest, committee = self._floor, self._driver.gate.committee
             if trio.current_time() < grace_ends_s:
                 if len(self._tips) < committee.quorum:
@@ -276,7 +281,7 @@ class Inquiry:
             wait_s = min(2 * wait_s, 2.0)
 
     def transaction(self, first: Referenced) -> Transaction | None:
-        """Returns the transaction of the receipt ``first``; None if no validator has sent it."""
+        """Returns the transaction to which a receipt belongs; None if no validator has sent it."""
         sent = filter(None, map(decode, self._operations.values()))
         return next((tx for tx in sent if references.content_of(tx) == first.content), None)
 

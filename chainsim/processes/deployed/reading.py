@@ -4,8 +4,9 @@
 A party's *folder* is its directory of keys and settings, which also records its own submissions.
 
 A receipt is looked up by its transaction's *reference* (idempotency key) or by its request number.
-A number is found only in recent blocks and in the folder. If validators don't answer, the result
-that the folder has stored is shown, with the reason in the field ``unanswered``.
+A lookup by number works only for recent blocks and for the folder's own submissions. If the
+validators don't answer, the result stored in the folder is returned instead, and the field
+``unanswered`` says why.
 """
 
 from __future__ import annotations
@@ -68,7 +69,7 @@ class Lookup(msgspec.Struct, GivesHints, frozen=True):
 def once(
     folder: Folder, read: Callable[[OperatorClient], Awaitable[T]], *, signals: bool = True
 ) -> T:
-    """Connects for one query, and blocks until it is answered."""
+    """Opens a client, blocks until ``read(client)`` has finished, and returns its result."""
     with OperatorClient.opened(folder, client_of(folder, ())) as client:
         client.takes_signals = signals
         return event_loop.run(lambda: read(client))
@@ -79,8 +80,8 @@ async def balance(client: OperatorClient, account: str, timeout_us: int) -> Bala
     folder = client.folder
     answer = await _ask(client, "balance", account, timeout_us)
     genesis = folder.spec.genesis
-    with suppress(VerbError):  # The party has no usual account, or two have this name.
-        # No account has this name, so it may be a party's id: try that party's usual cash account.
+    # If no account has this name, it may be a party's id: try that party's usual cash account.
+    with suppress(VerbError):  # raised if there is no such account, or the name is ambiguous
         if answer.holdings is None and Names(genesis).id_of(account) in genesis.roles:
             account = Names(genesis).balance_account(account, genesis.currency, 0)
             answer = await _ask(client, "balance", account, timeout_us)
@@ -96,54 +97,61 @@ async def receipt(
     client: OperatorClient, key: str | int, timeout_us: int, *, or_number: bool = False
 ) -> Lookup:
     """Finds the party's own receipt by reference, or by request number if ``key`` is an integer.
-    With ``or_number``, digits that are no reference count as a number. Raises ``TimeoutError`` if
-    validators don't answer and the folder has no final result either."""
+
+    With ``or_number``, a string of digits that matches no reference is tried as a number. Raises
+    ``TimeoutError`` if validators don't answer and the folder has no final result either.
+    """
+    # First look for the *intent*, the folder's own record of the submission.
     intents, subject = client.intents, str(key)
     intent = intents.holder(key) if isinstance(key, str) else None
     found_by: FoundBy = "reference" if intent else "number"
     may_be_number = isinstance(key, int) or (or_number and key.isdecimal() and len(key) < 20)
-    if intent is not None and not intent.on_ledger:  # Only the folder knows this reference.
+    if intent is not None and not intent.on_ledger:
+        # The request was sent without its reference, so the validators must be asked by number.
         subject, may_be_number = str(intents.result(intent).number or key), True
     elif intent is None and may_be_number:
         intent = intents.by_ticket.get(intents.tickets.get(int(key), 0))
     try:
         answer = await _ask(client, "receipt", subject, timeout_us)
         if isinstance(key, int) and answer.receipt and answer.receipt.number != key:
-            # The digits matched a reference, so ask for the number alone. That is the second
-            # choice, because releases up to 0.12.0 don't understand it.
+            # The digits matched another transaction's reference, so ask again in a form that can
+            # only mean a number. It isn't tried first, because releases up to 0.12.0 lack it.
             answer = await _ask(client, "receipt", only_as_number(key), timeout_us)
     except TimeoutError as error:
         if intent is None or not (stored := client.result_of(intent)).code:
             raise
         return Lookup(intents.acknowledged(client.chain), stored, str(error), found_by=found_by)
-    stored, first = client.result_of(intent) if intent else Result(), answer.receipt
+    stored, remote = client.result_of(intent) if intent else Result(), answer.receipt
     # ``content``, the transaction's digest, is empty if validators found the receipt by number.
-    if first is None or not (first.content or may_be_number):
-        # Validators forget receipts that have no reference.
+    if remote is None or not (remote.content or may_be_number):
+        # Validators forget old receipts that have no reference, so fall back on the folder.
         if not stored.code:
             return Lookup(answer.height, None)
         return Lookup(answer.height, stored, found_by=found_by)
-    result = named(result_from(first), client.transaction_of(first))
+    result = named(result_from(remote), client.transaction_of(remote))
+    # If the receipt is for the transaction that the folder recorded, add its details from there.
     sent = decode(intent.operation) if intent else None
-    if sent and first.content in (b"", references.content_of(sent)):
+    if sent and remote.content in (b"", references.content_of(sent)):
         result.type, result.body = stored.type, stored.body
-    result.reference = str(key) if first.content else stored.reference
-    if first.content and isinstance(key, str):
+    result.reference = str(key) if remote.content else stored.reference
+    if remote.content and isinstance(key, str):
         found_by = "reference"
-    return Lookup(answer.height, result, payment=client.payments[first.number], found_by=found_by)
+    return Lookup(answer.height, result, payment=client.payments[remote.number], found_by=found_by)
 
 
 def due(
     folder: Folder, until: datetime.date | None, timeout_us: int, *, settles: bool = False
 ) -> tuple[int, routine.Due]:
-    """Returns (the block height, the steps that are due by ``until``). The default date is
-    ``routine.calendar_date``. With ``settles``, it first waits for the party's pending requests.
-    Raises ``TimeoutError``."""
+    """Returns the block height and the steps that are due by ``until``. Raises ``TimeoutError``.
+
+    ``until`` defaults to today, or to the ledger's business day while the ledger replays dates in
+    the past. With ``settles``, the query first waits for the party's pending requests.
+    """
     asked = until or routine.calendar_date(folder, None)
     answer = once(folder, lambda client: _ask(client, "due", str(asked), timeout_us, settles))
     assert answer.due, "f+1 validators agreed, and an honest one always lists the steps"
     today = until or routine.calendar_date(folder, answer.due.business_day)
-    # A ledger that began with dates in the past may have caught up with the calendar: ask again.
+    # The answer may show that the default date is later than the one asked for: then ask again.
     if today > max(asked, answer.due.until):
         return due(folder, today, timeout_us)
     return answer.height, answer.due
@@ -158,11 +166,12 @@ async def _ask(
     if client.interrupted:
         raise KeyboardInterrupt
     if answer is None:
-        raise TimeoutError(f"The query got no answer: {client.obstacle or _too_few(client, kind)}")
+        reason = client.obstacle or _explain_no_agreement(client, kind)
+        raise TimeoutError(f"The query got no answer: {reason}")
     return answer
 
 
-def _too_few(client: OperatorClient, kind: Kind) -> str:
+def _explain_no_agreement(client: OperatorClient, kind: Kind) -> str:
     """Explains why too few validators agreed on an answer."""
     spec = client.folder.spec
     reached = sorted(id_ for id_, error in client.endpoint.admissions.items() if error is None)

@@ -1,8 +1,11 @@
 """Keeps a network whose nodes run different releases of chainsim from splitting.
 
 The ledger's rules have a version, which a RULES_UPGRADE transaction raises. A node whose release
-lacks that version can't follow, so the client first checks the release that each node states in its
-handshake. This module also helps a validator that missed an upgrade to repair its blocks at boot.
+doesn't know that version can't follow the chain any further. So before a client sends an upgrade,
+it checks the release that each node states in its handshake.
+
+A validator that missed an upgrade repairs its blocks when it boots with a newer release. The last
+two functions support that repair.
 """
 
 from __future__ import annotations
@@ -39,8 +42,8 @@ async def upgrade_obstacles(
 ) -> list[str]:
     """Lists the reasons not to send the upgrades among ``operations``; empty if they are safe.
 
-    ``notes`` is the extra data in each node's handshake. ``without`` names the validators that may
-    be down, and the observers that may lack the rules.
+    ``notes`` is the extra data in each node's handshake. ``without`` comes from ``--without``: the
+    user accepts that these validators are down, or that these observers are left behind.
     """
     bodies = (tx.body for tx in map(decode, operations) if tx is not None)
     version = max((body.version for body in bodies if isinstance(body, RulesUpgrade)), default=0)
@@ -74,12 +77,14 @@ async def upgrade_obstacles(
 
 
 def _infer_release(notes: bytes) -> Release:
-    """Infers the release of a node too old to state it. Of those, only 0.4.0 sends ``notes``."""
+    """Infers the release of a node that is too old to state it in its handshake. Among those old
+    releases, only 0.4.0 adds ``notes`` to the handshake."""
     return Release("0.4.0", RULES_V3) if notes else Release("0.3.0 or earlier", RULES_V1)
 
 
 def is_muted_by_earlier_release(folder: Folder) -> bool:
-    """Whether the validator's trace shows that it last stopped voting under 0.4.0 or earlier."""
+    """Whether the validator was running release 0.4.0 or earlier when it last halted (stopped
+    voting). If so, it may vote again once its blocks are repaired."""
     for path in reversed(folder.journals(folder.id)):
         release = ""
         with suppress(InvalidFrame):

@@ -2,6 +2,7 @@
 
 ``chainsim collect`` does this before it looks for violations. An outdated copy of a trace, or a
 wrong clock, looks like a lost block or an invented request, and must never be reported as one.
+Each node's ``History`` is the series of trace files that it has written.
 
 The method is to pair each *effect* (a request or vote appears in a block) with its *cause* (a node
 sent it). An effect without a cause shows a gap in a trace; one before its cause shows clock skew.
@@ -44,29 +45,30 @@ class Survey:
         self._executed: Final[defaultdict[int, dict[NodeId, int]]] = defaultdict(dict)
         """By height: when each validator executed it first."""
         self._installed: Final[dict[NodeId, list[tuple[int, int]]]] = defaultdict(list)
-        """By validator: the (height, time) of each state that it installed instead of executing."""
+        """Validator -> the (height, time) of each state transfer that it completed."""
         self._final: Final[dict[int, _Moment]] = {}
-        """By height: when a client first had a result from it."""
+        """Height -> when a client first accepted a result from that block."""
         self._changes: Final[dict[int, Block]] = {}
-        """By height: the blocks that may have changed the validator set."""
+        """Height -> block, for the blocks that may have changed the validator set."""
         self._skew = (0, "", "")
         """The largest proven clock skew: (microseconds, node ahead, node behind)."""
         self.requests: Final[defaultdict[NodeId, set[int]]] = defaultdict(set)
         """By client: the numbers of its requests in the chain."""
         self._headers: Final[dict[tuple[NodeId, int], bytes]] = {}
         self.replaced: Final[set[tuple[NodeId, int]]] = set()
-        """Each (validator, height) whose block the validator has repaired."""
+        """Each (validator, height) at which a validator later executed a different block."""
         self.first_us: dict[NodeId, int] = {}  # the time of each node's first record
         for history in histories:
             for record in history.records():
                 self.first_us.setdefault(record.node, record.at_us)
                 self._take(record)
         for history in histories:
-            # These requests were first recorded after a trace file that was cut short.
+            # If a client's trace file is truncated, the record of a request's first sending may be
+            # lost, and the next file shows only a retransmission. That would look like clock skew.
             for number, start_us in history.after_break.items():
                 key = "sent", history.node, number
                 if key in self._effects and self._effects[key][0] < start_us:
-                    del self._causes[key]  # a retransmission; the record of the original is lost
+                    del self._causes[key]  # the request was in a block before that file began
         self.unknown: Final = sorted(self._unrecorded("sent"))
         """Clients with requests in the chain that no trace of theirs shows."""
         self.incomplete: Final = self._unrecorded("voted")
@@ -91,14 +93,20 @@ class Survey:
         self._check_results()
 
     def lost_votes(self, history: History) -> bool:
-        """Whether a validator's trace lacks votes that it sent for blocks on its disk. A kill alone
-        can't cause this, because each vote is traced before it is sent."""
+        """Whether a validator's trace lacks votes that are in the chain's certificates.
+
+        Only the heights are tested that the validator has on disk but not in its trace. Killing the
+        process can't lose such a record, because each vote is traced before it is sent.
+        """
         keys = (("voted", history.node, h) for span in history.unrecorded.values() for h in span)
         return any(key in self._effects and key not in self._causes for key in keys)
 
     def ends_early(self, stored: Mapping[NodeId, Sequence[Block]]) -> bool:
-        """Whether a validator's trace is truncated: a block on its disk is in no trace, and its own
-        trace lacks the vote for that block that another validator received from it."""
+        """Whether some validator's trace is truncated. ``stored`` has each one's blocks on disk.
+
+        The sign is a block that is in no trace. If validator A's copy of it has a vote from B, and
+        B has stored that block too, then B's trace should at least show that vote.
+        """
         heights = {id_: {block.header.height for block in blocks} for id_, blocks in stored.items()}
         return any(
             ("voted", vote.sender, vote.sequence) not in self._causes
@@ -142,11 +150,12 @@ class Survey:
         keys += [("voted", v.sender, height) for v in block.certificate.votes if v.sender != node]
         for key in keys:
             self._effects[key] = min(now, self._effects.get(key, now))
-        # A block's time is its proposer's clock, with a margin for the drift that is allowed.
+        # A block's timestamp comes from its proposer's clock, and so must precede its execution.
+        # Leave a margin for the clock drift that the protocol allows.
         proposed_us = block.header.time_us - 2 * spec.parameters.clock_drift_us
-        self._precedes((proposed_us, f"the proposer of block {height}"), now)
+        self._note_skew((proposed_us, f"the proposer of block {height}"), now)
 
-    def _precedes(self, cause: _Moment, effect: _Moment) -> None:
+    def _note_skew(self, cause: _Moment, effect: _Moment) -> None:
         """Notes the clock skew that is proven if ``cause`` has a later time than its ``effect``."""
         self._skew = max(self._skew, (cause[0] - effect[0], cause[1], effect[1]))
 
@@ -178,15 +187,15 @@ class Survey:
                     "lack: copy their folders again. If they still lack it, it was never stored"
                 )
             if needed > 0:
-                self._precedes(
-                    sorted((t, node) for node, t in stored.items())[needed - 1], accepted
-                )
+                # The client can have accepted only after the last necessary validator had it.
+                in_order = sorted((at_us, node) for node, at_us in stored.items())
+                self._note_skew(in_order[needed - 1], accepted)
 
     def check_clocks(self, error_us: int) -> None:
         """Raises ``Unusable`` if clocks differ by more than ``error_us``. Call ``check`` first."""
         for key, effect in self._effects.items():
             if key in self._causes:
-                self._precedes(self._causes[key], effect)
+                self._note_skew(self._causes[key], effect)
         skew_us, ahead, behind = self._skew
         if skew_us > error_us:
             # The suggestion is twice the proven skew, in milliseconds.

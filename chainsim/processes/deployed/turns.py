@@ -4,10 +4,12 @@ The folder has the party's keys and its record of submitted transactions (*inten
 call, such as a payment or a query, at a time. Threads get it in order of arrival, and other
 processes are refused meanwhile.
 
-If the party gets no answer for a whole ``timeout``, a waiting submission returns a result whose
-``code`` is None, and other calls raise ``TimeoutError``. A request that timed out stays pending,
-and blocks new submissions in every thread. Repeating it with its reference (idempotency key) ends
-that. So does ``Party.wait()``, which never returns another thread's results.
+A waiting thread gives up if the network answers none of the calls ahead of it for ``timeout``. A
+submission then returns a result whose ``code`` is None; any other call raises ``TimeoutError``.
+
+A request that was sent but timed out stays pending, and blocks new submissions in every thread.
+To unblock them, repeat the request with its reference (idempotency key), or call ``Party.wait()``.
+That method must not return another thread's results, so each thread's last submission is kept here.
 """
 
 from __future__ import annotations
@@ -52,19 +54,19 @@ class Turns:
     @contextmanager
     def turn(self, timeout_us: int) -> Iterator[None]:
         """Waits for all earlier calls. Raises ``NoTurn`` if they get no answer in time."""
-        place = object()
+        entry = object()
         try:
             with self._changed:
-                self._queue.append(place)
+                self._queue.append(entry)
                 answers = self._answers
-                while not self._changed.wait_for(lambda: self._queue[0] is place, timeout_us / 1e6):
+                while not self._changed.wait_for(lambda: self._queue[0] is entry, timeout_us / 1e6):
                     if answers == self._answers:
                         raise NoTurn("nothing was sent: another thread's call still has no answer")
                     answers = self._answers
             yield
         finally:
             with self._changed:
-                self._queue.remove(place)
+                self._queue.remove(entry)
                 self._changed.notify_all()
 
     def count_answer(self, *_: object) -> None:
@@ -72,8 +74,11 @@ class Turns:
         self._answers += 1
 
     def choose_call(self, thread: LastSubmission, last: list[Intent], is_new: bool) -> list[Intent]:
-        """Returns the submission whose results a thread should wait for. ``last`` is the latest one
-        in the folder, and ``is_new`` says that this thread has just made it."""
+        """Returns the submission whose results ``thread`` should wait for, normally its own.
+
+        ``last`` is the latest submission recorded in the folder. ``is_new`` says that ``thread``
+        has just made that submission.
+        """
         if is_new:
             thread.intents = self._latest = last
             thread.unsent = None

@@ -1,13 +1,13 @@
 """Finds the outages of a deployed network that no client watched from beginning to end.
 
-``chainsim collect`` divides the time into periods with and without service, by how long running
-clients waited for results. That misses two kinds of wait, which this module adds:
+``chainsim collect`` merges the traces of the nodes, and divides the time into periods with and
+without service, by how long running clients waited for results. That misses two cases:
 
-- ``chainsim submit`` ended before its request was executed. The trace shows when the request was
-  sent, so a wait that the network caused is an outage.
-- The request is in the chain but in no trace, as after restoring a backup. Clients take request
-  numbers from the clock, so the number is the earliest time at which it was sent. If an outage fits
-  between that time and the request's block, the service in that period is unknown.
+- The client, ``chainsim submit``, exited before its request was executed. The trace shows when the
+  request was sent, so a long wait for its block is still reported as an outage.
+- The request is in the chain but in no trace, as after restoring a backup. Clients use the clock as
+  the request number, so the number tells the earliest time at which it can have been sent. If its
+  block came much later, there may have been an outage, and the period is reported as "unknown".
 """
 
 from __future__ import annotations
@@ -54,17 +54,17 @@ class Waits:
         self._interval_us: Final = context.parameters.block_interval_us
         self._sent_us: Final[defaultdict[NodeId, dict[int, int]]] = defaultdict(dict)
         """By client and request number: the time of sending, while no block has the request."""
-        self._left_us: Final[dict[tuple[NodeId, int], int]] = {}
-        """The time of sending of each request that was left pending when ``submit`` ended."""
+        self._orphaned_us: Final[dict[tuple[NodeId, int], int]] = {}
+        """(client, number) -> the time of sending, for requests pending when ``submit`` exited."""
         self._away: Final[set[NodeId]] = set()  # the nodes that are down or paused
         self._height = 0
         self._served_us = 0
         """The time of the last block that had requests and was not full, so left no backlog."""
         self._suspected: Final[list[Period]] = []
-        """The waits that ended with an execution that no client watched."""
-        self._left: Final[list[Period]] = []
-        """The periods in which a request was left pending. It may never have reached a validator,
-        so such a period counts as an outage only while the leader was down or paused."""
+        """The waits for requests that were executed while no client was watching."""
+        self._orphaned: Final[list[Period]] = []
+        """The waits of those orphaned requests. A request may never have reached a validator, so
+        its wait counts as an outage only while the leader was down or paused."""
 
     def take(self, record: Record) -> None:
         """Applies the next record of the merged trace."""
@@ -88,37 +88,38 @@ class Waits:
     def leave(self, client: NodeId, numbers: Iterable[int]) -> None:
         """Notes that a call of ``client`` has ended without results for these requests."""
         sent_us = self._sent_us[client]
-        self._left_us.update({(client, n): sent_us[n] for n in numbers if n in sent_us})
+        self._orphaned_us.update({(client, n): sent_us[n] for n in numbers if n in sent_us})
 
     def periods(self, service: ServiceTracker, history: History, end_us: int) -> list[Period]:
         """Returns the sorted periods of outage or unknown service. Call it after the last ``take``.
         ``history`` says who led when, and when each node was stopped."""
-        for client, number in list(self._left_us):
+        for client, number in list(self._orphaned_us):
             self._close(client, number, end_us)
         leaderless = list(_leaderless(history, service.untraced, end_us))
         faults = (
             Spans((period.from_us, period.until_us) for period in leaderless),
             service.read(end_us).spans(*OUTAGE_STATES),
         )
-        # A wait counts if it was long enough to be late, or if it overlaps a known fault.
+        # Keep a wait if it exceeds the limit for a late answer, or overlaps a known fault.
         slow = [
             wait
             for wait in self._suspected
             if wait.length_us + self._interval_us > service.late_us
             or any(spans.within(wait.from_us, wait.until_us) > 0 for spans in faults)
         ]
-        # A missing leader is no outage in these periods, in which no request was left pending.
-        idle = list(uncovered([Period("serving", 0, end_us)], _union(self._left)))
+        # A missing leader is an outage only while an orphaned request waits, so find the rest.
+        idle = list(uncovered([Period("serving", 0, end_us)], _union(self._orphaned)))
         stalled = _union(wait for wait in slow if wait.state == "stalled")
         outages = overlay(stalled, list(uncovered(leaderless, idle)))
         return overlay(_union(wait for wait in slow if wait.state == "unknown"), outages)
 
     def _close(self, client: NodeId, number: int, at_us: int) -> None:
-        """Ends the wait of a request, if it was left pending."""
-        if (sent_us := self._left_us.pop((client, number), None)) is not None:
-            self._left.append(Period("stalled", sent_us + self._interval_us, at_us))
+        """Ends the wait of a request, if it was orphaned by the exit of its client."""
+        if (sent_us := self._orphaned_us.pop((client, number), None)) is not None:
+            self._orphaned.append(Period("stalled", sent_us + self._interval_us, at_us))
 
     def _on_batch(self, batch: Batch, at_us: int) -> None:
+        """Ends the waits of a new block's requests, and notes those that no client watched."""
         for request in batch.requests:
             client, number = client_id(request.sender, self._validators), request.number
             sent_us = self._sent_us[client].pop(number, None)

@@ -1,12 +1,13 @@
 """Applies a scenario's latencies and faults inside one child process of ``run --real``.
 
-The parent decides when faults begin and end. A *window* is one period in which a fault is active,
-and its ``touched`` counts what the fault did, such as dropping messages.
+With ``--real``, nodes run in child processes and talk over sockets. To give them the scenario's
+network, each child runs the simulator's model of it (a ``World``) on the real clock. Every message
+from a socket passes through its simulated link before it reaches the node. Each link gets the
+sender's full bandwidth, but a node's incoming links share its ``downlink``.
 
-The process runs the simulator's links and timers on the real clock. Each message from a socket
-passes through its simulated link before it reaches the node.
-
-Each link gets the sender's full bandwidth, but a node's incoming links share its ``downlink``.
+The parent process decides when faults begin and end, and the child reports back what they did. A
+``Window`` is one period in which a fault is active. Its ``order`` identifies it, and its
+``touched`` counts its effects, such as dropped messages.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ from scenarios.faults.primitives import FullDisk, PowerCut
 
 
 class HostStandIn(SimHost):
-    """A stand-in for a simulated host that holds only a node's clock, handler and speed."""
+    """A node's place in the simulated network. Unlike the simulator's host, it doesn't run the
+    node, but hands arriving messages to the *driver*, which runs the real one."""
 
     deliver: Callable[[NodeId, Message, int], None]
     """The driver's delivery callback; set only if the node runs in this process."""
@@ -60,6 +62,7 @@ class Conditions(World):
         self._ended: Final[list[Window]] = []
         """Ended fault windows whose last effects aren't reported yet."""
         self._reported: Final[dict[tuple[int, int], dict[str, int]]] = {}
+        """A window's ``order`` -> the counts of its effects that the parent already has."""
         self.interpreter: Final = self.faults.interpreter
         self._primary: NodeId = ""
 
@@ -75,6 +78,7 @@ class Conditions(World):
     def follow(self, now_us: int, faults: Sequence[ActiveFault]) -> None:
         """Ends and begins fault windows so that exactly ``faults`` are active."""
         new = {fault.order: fault for fault in faults}
+        # ``struck`` says that a power cut has already happened, and so must not be repeated.
         for window in list(self._active):
             if window.order in new:
                 window.struck = new.pop(window.order).struck
@@ -92,8 +96,8 @@ class Conditions(World):
             self.interpreter.change(now_us, window)
 
     def strikes(self, site: HostStandIn, boundary: str) -> bool:
-        """Whether a full disk or a power cut kills the node at the ``boundary`` of a write: before
-        it ("full"), after it ("written") or after its fsync ("synced")."""
+        """Whether a disk fault kills the node at this point of a write. ``boundary`` is "full"
+        before the write (a full disk), "written" after it, or "synced" after its fsync."""
         return site.disk_watched and any(
             site in window.hit(primitive.nodes)
             for window in self._active
@@ -106,7 +110,7 @@ class Conditions(World):
         """Yields each fault's effects since the last call, such as the messages it dropped."""
         for window in (*self._ended, *self._active):
             touched, reported = window.touched, self._reported.get(window.order, {})
-            # Deeds are a Byzantine validator's acts. Those that equal an empty record are left out.
+            # Deeds count a Byzantine validator's acts. Skip the validators that did nothing new.
             deeds = tuple(acts for acts in touched.nodes.values() if acts != Deeds(acts.node))
             has_more = touched.counts != reported or touched.chances or touched.covered
             if has_more or touched.why or deeds:

@@ -1,8 +1,8 @@
 """Finds what was removed, added and changed between the scenarios of ``chainsim compare``.
 
 A *document* is a scenario as parsed TOML, and an *entry* is one table of an array, such as
-``faults[0]``. ``aligned`` matches the entries of the documents, ``edits_of`` sorts the differences,
-and ``describe`` writes them as sentences that begin with "Removed:", "Added:" or "Changed:".
+``faults[0]``. ``aligned`` matches the entries of the documents, ``edits_of`` classifies the
+differences, and ``describe`` writes them as sentences such as "Removed: ..." or "Changed: ...".
 
 Removing a fault shifts the later ones, so positions don't identify faults. Two faults are the same
 if they have the same kind and targets; workloads and validators go by their kind and id. Faults
@@ -54,8 +54,9 @@ def aligned(documents: Sequence[Raw]) -> list[Raw]:
         known: list[Raw] = []
         orders = [_positions(entries, known, is_fault=array == "faults") for entries in lists]
         shared = set(orders[0]).intersection(*orders)
-        # The order of entries decides which validator leads first and which random numbers are
-        # drawn. Aligning would hide a changed order, so it is added as a setting.
+        # The order of entries matters: it decides which validator leads first and which random
+        # numbers are drawn. Aligning would hide a change of order, so a pseudo-setting such as
+        # `order_of_faults` records it.
         is_reordered = len({tuple(filter(shared.__contains__, order)) for order in orders}) > 1
         for copy, entries, order in zip(copies, lists, orders, strict=True):
             by_place = dict(zip(order, entries, strict=True))
@@ -70,7 +71,8 @@ def _is_array_of_tables(value: object) -> bool:
 
 
 def _positions(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
-    """Returns the position of each entry's match in ``known``, and appends unmatched entries."""
+    """Returns the position in ``known`` of each entry's match. ``known`` has the entries of the
+    documents seen so far; an entry without a match is appended to it."""
     candidates = []
     identities = [
         enumerate([_identity(entry, is_fault) for entry in side]) for side in (entries, known)
@@ -78,8 +80,8 @@ def _positions(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> l
     for (index, identity), (place, other) in product(*identities):
         if identity == other:
             candidates.append((_distance(entries[index], known[place]), index, place))
-    # One target may fail several times. The closest pairs go first, so that an unchanged fault
-    # is never taken for another one that moved.
+    # Several faults can have the same identity, such as two crashes of one node. Match the closest
+    # pairs first, so that an unchanged crash is paired with itself and not with the other one.
     places: dict[int, int] = {}
     for _, index, place in sorted(candidates):
         if index not in places and place not in places.values():
@@ -118,7 +120,7 @@ class Edits(NamedTuple):
 
 
 def edits_of(settings: Sequence[Setting]) -> Edits:
-    """Sorts the differing settings into whole entries and single values."""
+    """Separates the entries that some run lacks from the settings whose values differ."""
     entries = {}
     for path, *texts in settings:
         entry, field = _split(path)
@@ -136,11 +138,11 @@ def _split(path: str) -> tuple[str, str]:
 
 
 def describe(
-    edits: Edits, names: Sequence[str], wordings: Sequence[Settings], *, is_change: bool
+    edits: Edits, names: Sequence[str], formatters: Sequence[Settings], *, is_change: bool
 ) -> list[str]:
     """Describes the edits in sentences without full stops.
 
-    ``names`` and ``wordings`` have an item for each run; a wording formats that run's settings.
+    ``names`` has each run's name, and ``formatters`` the object that formats its settings.
     ``is_change`` says that the second of two runs repeats the first with other settings.
     """
     groups: dict[str, list[str]] = {}
@@ -150,14 +152,14 @@ def describe(
         else:
             owners = [name for name, has_entry in zip(names, is_in_run, strict=True) if has_entry]
             heading = f"Only in {listed(owners)}:"
-        groups.setdefault(heading, []).append(wordings[is_in_run.index(True)].entry(path))
+        groups.setdefault(heading, []).append(formatters[is_in_run.index(True)].entry(path))
     lines = [f"{heading} {'; '.join(first_few(texts))}" for heading, texts in groups.items()]
 
-    settings = [setting for setting in edits.settings if not _is_same_moment(setting, wordings)]
+    settings = [setting for setting in edits.settings if not _is_same_moment(setting, formatters)]
     if not (lines or settings):
         settings = edits.settings
     named = settings[: MAX_SETTINGS + 1]  # one extra setting is named instead of counted
-    words = [_describe_setting(setting, wordings, is_change=is_change) for setting in named]
+    words = [_describe_setting(setting, formatters, is_change=is_change) for setting in named]
     if len(settings) > len(words):
         words[MAX_SETTINGS:] = [f"{len(settings) - MAX_SETTINGS:,} more settings"]
     if words:
@@ -165,18 +167,21 @@ def describe(
     return lines
 
 
-def _is_same_moment(setting: Setting, wordings: Sequence[Settings]) -> bool:
-    """Whether a setting is the same clock time in all runs. ``15h`` and 15:00 are half a second
-    apart if the first day opens at 0.5 s, but the user has moved nothing."""
+def _is_same_moment(setting: Setting, formatters: Sequence[Settings]) -> bool:
+    """Whether a setting is shown as the same time of day in all runs, although its texts differ.
+
+    For example, the offset ``15h`` and the clock time 15:00 are half a second apart if the first
+    day starts at 0.5 s. The user did not mean that as a change.
+    """
     path, *texts = setting
-    if not all(run.is_clock_time(path) for run in wordings):
+    if not all(run.is_clock_time(path) for run in formatters):
         return False
-    return len({run.moment(text) for run, text in zip(wordings, texts, strict=True)}) == 1
+    return len({run.moment(text) for run, text in zip(formatters, texts, strict=True)}) == 1
 
 
-def _describe_setting(setting: Setting, wordings: Sequence[Settings], *, is_change: bool) -> str:
+def _describe_setting(setting: Setting, formatters: Sequence[Settings], *, is_change: bool) -> str:
     path, *texts = setting
-    runs = list(zip(wordings, texts, strict=True))
+    runs = list(zip(formatters, texts, strict=True))
     name, *others = {run.name(path) for run, text in runs if text != ABSENT}
     if others:  # the runs have different entries in this place
         name = Settings().name(path)

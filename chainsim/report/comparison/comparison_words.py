@@ -38,20 +38,21 @@ from chainsim.support.text.prose import MAX_NAMED, sentences
 from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
 
-BESIDE_MONEY: Final = ("time_down", "longest_wait")
-"""The only figures that are compared in words if the runs had settlements."""
+METRICS_BESIDES_MONEY: Final = ("time_down", "longest_wait")
+"""If the runs had settlements, the text is about the money, and compares only these other
+figures."""
 
 ALIKE_US: Final = 100_000
-"""Users don't notice smaller differences between durations."""
+"""Durations that differ by less than this are not contrasted, because users wouldn't notice."""
 
 YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
-"""The settings that change how losses are measured. If one differs, the change is not judged: an
-earlier end or a lower exchange rate shrinks the figures without improving anything."""
+"""The settings that change how losses are measured. If one differs, the text doesn't say whether
+the change helped: an earlier end or a lower exchange rate shrinks losses but improves nothing."""
 
 
 def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
-    """The effect of the changed ``settings``; None unless there are two runs, of which the second
-    repeats the first with other settings."""
+    """Returns whether and how the changed ``settings`` helped. Returns None unless there are
+    exactly two runs, which differ only in settings, and not in seed or version of chainsim."""
     edits = edits_of(settings)
     if len(summaries) != 2 or not edits.parts or not _is_related(summaries, edits):
         return None
@@ -74,8 +75,12 @@ def in_words(
     wordings: Sequence[Settings] = (),
     effect: Effect | None = None,
 ) -> str:
-    """Returns the summary, with a line for each of: forks, the money that failed or was late, the
-    differing settings, their effect, the runs' openings, and the differing figures."""
+    """Returns the text of the comparison.
+
+    It has a line for each of: forks, the money that failed or was late, the differing settings,
+    their effect, the runs' openings, and the differing figures. ``names``, ``summaries`` and
+    ``wordings`` (formatters of settings) have one item for each run.
+    """
     wordings = wordings or [Settings()] * len(names)
     edits = edits_of(settings)
     is_change = effect is not None
@@ -110,17 +115,18 @@ def _openings(
     *,
     is_change: bool,
 ) -> Iterator[str]:
-    """Yields the opening and the faults of the first run and, after a change, of the second."""
-    for place in range(2 if is_change else 1):
-        summary = summaries[place]
+    """Yields the opening and the faults of the first run. With ``is_change``, the second run
+    repeats the first with other settings, and is described too."""
+    for index in range(2 if is_change else 1):
+        summary = summaries[index]
         if summary.schedule:  # a run without ledger and clients, which has no opening
-            yield f"{names[place]}: {sentences(['the protocol ran alone', verdict(summary)])}"
+            yield f"{names[index]}: {sentences(['the protocol ran alone', verdict(summary)])}"
             continue
         if summary.effective_faults or is_change:
-            overview = overview_of(summary, names=Names(summary, wordings[place].parties))
+            overview = overview_of(summary, names=Names(summary, wordings[index].parties))
             faults = overview.timeline.fault_texts(MAX_NAMED) if overview.timeline else ()
             listing = f" Faults: {'; '.join(faults)}." if faults else ""
-            yield f"{names[place]}: {overview.opening}{listing}"
+            yield f"{names[index]}: {overview.opening}{listing}"
 
 
 def _safety(summary: RunSummary) -> str:
@@ -132,8 +138,9 @@ def _safety(summary: RunSummary) -> str:
 
 
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """For each aspect in which the runs differ (holdings, or a figure that all recorded),
-    yields one phrase per run. A violation of safety is mentioned even if all runs have it."""
+    """Yields a list with one phrase per run for each aspect in which the runs differ: the parties'
+    final holdings, or a measured figure. A violation of safety is mentioned even if all runs have
+    it."""
     has_failures = any(run.money.count("failed") for run in summaries)
     is_comparable = has_like_money(summaries) and not has_failures
     states = [holdings(run) if run.has_assets else _safety(run) for run in summaries]
@@ -142,13 +149,12 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
         yield states
     measured = [summary.measured for summary in summaries]
     has_money = any(run.money.totals for run in summaries)
-    for name in BESIDE_MONEY if has_money else METRICS:
+    for name in METRICS_BESIDES_MONEY if has_money else METRICS:
         metric = METRICS[name]
         if metric.plain and all(name in by_name for by_name in measured):
             figures = [by_name[name] for by_name in measured]
-            spread = max(figure.value for figure in figures) - min(
-                figure.value for figure in figures
-            )
+            values = [figure.value for figure in figures]
+            spread = max(values) - min(values)
             if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 

@@ -102,14 +102,15 @@ def _chart(name: str, runs: Sequence[Run]) -> Chart:
     return Chart(name, f"{sentence}.", figure)
 
 
-def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
-    """Pairs each run with its colour, dashes and label; ``alone`` labels a single run."""
+def _line_styles(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
+    """Pairs each run with Matplotlib's options for its curve. Each curve is labelled with its run's
+    name, or with the text ``alone`` if there is only one run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
         label = literal(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
-def _over_time(axes: Any, runs: Sequence[Run]) -> int:
+def _set_up_time_axis(axes: Any, runs: Sequence[Run]) -> int:
     """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
     span_us = max(1, *(run.summary.virtual_time_us for run in runs))  # a run may take no time
     axes.set_xlim(0, span_us / SECOND_US)
@@ -150,46 +151,50 @@ def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], lis
     return times, [*values, values[-1]]
 
 
-def _rates(axes: Any, runs: Sequence[Run]) -> None:
+def _draw_rates(axes: Any, runs: Sequence[Run]) -> None:
     """Draws the answers per second and, for a single run, the requests per second."""
-    bin_us = _over_time(axes, runs)
-    for run, look in _lines(runs, "answered"):
-        wanted, answered = [0.0] * BINS, [0.0] * BINS
+    bin_us = _set_up_time_axis(axes, runs)
+    for run, style in _line_styles(runs, "answered"):
+        requested, answered = [0.0] * BINS, [0.0] * BINS
         for row in run.requests.rows:
-            wanted[min(row.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+            requested[min(row.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
             if row.final_us is not None:
                 answered[min(row.final_us // bin_us, BINS - 1)] += SECOND_US / bin_us
-        axes.step(*_step_points(bin_us, answered), where="post", **look)
+        axes.step(*_step_points(bin_us, answered), where="post", **style)
         if len(runs) == 1:
             axes.step(
-                *_step_points(bin_us, wanted), where="post", label="requested", color="0.4", ls=":"
+                *_step_points(bin_us, requested),
+                where="post",
+                label="requested",
+                color="0.4",
+                ls=":",
             )
     axes.set_ylabel("transactions answered per second")
 
 
-def _waits(axes: Any, runs: Sequence[Run]) -> None:
+def _draw_waits(axes: Any, runs: Sequence[Run]) -> None:
     """Draws the longest wait among the requests that were due in each time bin."""
-    bin_us = _over_time(axes, runs)
+    bin_us = _set_up_time_axis(axes, runs)
     waits_us = (run.requests.wait_us(row) for run in runs for row in run.requests.rows)
     unit, unit_us = time_unit(max(waits_us, default=0))
-    for run, look in _lines(runs, "longest wait"):
+    for run, style in _line_styles(runs, "longest wait"):
         longest = [0.0] * BINS
         for row in run.requests.rows:
-            place = min(row.due_us // bin_us, BINS - 1)
-            longest[place] = max(longest[place], run.requests.wait_us(row) / unit_us)
-        axes.step(*_step_points(bin_us, longest), where="post", **look)
+            index = min(row.due_us // bin_us, BINS - 1)
+            longest[index] = max(longest[index], run.requests.wait_us(row) / unit_us)
+        axes.step(*_step_points(bin_us, longest), where="post", **style)
     axes.set_ylabel(f"longest wait, in {unit},\nof the requests made at this time")
 
 
-def _shares(axes: Any, runs: Sequence[Run]) -> None:
+def _draw_shares(axes: Any, runs: Sequence[Run]) -> None:
     """Draws the cumulative share of requests that were answered within each waiting time."""
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
-    for run, look in _lines(runs, "answered"):
-        took = run.requests.finalities_us
-        shares = list(accumulate(100 / len(run.requests.rows) for _ in took))
-        times = [max(us / SECOND_US, MIN_WAIT_S) for us in took]
+    for run, style in _line_styles(runs, "answered"):
+        waits_us = run.requests.finalities_us
+        shares = list(accumulate(100 / len(run.requests.rows) for _ in waits_us))
+        times = [max(us / SECOND_US, MIN_WAIT_S) for us in waits_us]
         corners = [0, *shares, *shares[-1:]]
-        axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **look)
+        axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **style)
     axes.set_xscale("log")
     axes.set_xlim(MIN_WAIT_S, span_s)
     axes.set_ylim(top=102)
@@ -212,8 +217,8 @@ def _shares_caption(summary: RunSummary) -> str:
 CHARTS: Final[
     dict[str, tuple[Callable[[Any, Sequence[Run]], None], Callable[[RunSummary], str]]]
 ] = {
-    "answers": (_rates, _rates_caption),
-    "waits": (_waits, longest_wait),
-    "shares": (_shares, _shares_caption),
+    "answers": (_draw_rates, _rates_caption),
+    "waits": (_draw_waits, longest_wait),
+    "shares": (_draw_shares, _shares_caption),
 }
 """(drawing function, caption function) by chart name."""

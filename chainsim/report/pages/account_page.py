@@ -1,8 +1,8 @@
 """Renders the HTML report of a run of the consensus protocol alone, without ledger and clients.
 
-The page shows the run's *account*: a list of lines such as "v1 and v2 send a vote". Beside it is a
-diagram with a vertical *lane* for each node, on which each line has its marks and arrows. A
-Byzantine validator may have a *twin*, a second process with its key, which gets its own lane.
+The page shows the run's *account*, which is a narrative and not a bank account: a list of lines
+such as "v1 and v2 send a vote". Beside it is a sequence diagram, with a vertical *lane* for each
+node. A Byzantine validator may have a *twin*, a second process with its key and its own lane.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
     lanes = [
         name for id_ in summary.views for name in (id_, id_ + TWIN) if name == id_ or name in named
     ]
-    places = {name: LANE_PX * place + LANE_PX // 2 for place, name in enumerate(lanes)}
+    lane_xs = {name: LANE_PX * place + LANE_PX // 2 for place, name in enumerate(lanes)}
     return (
         environment()
         .get_template("account.html")
@@ -69,11 +69,11 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
             opening=wording.participants(run),
             ending="" if summary.first_violation else wording.ending(run),
             byzantine={*run.byzantine, *(id_ + TWIN for id_ in run.byzantine)},
-            lanes=places,
+            lanes=lane_xs,
             width=LANE_PX * len(lanes),
             symbols=SYMBOLS,
             rows=[
-                _row(label, line, text, places) for label, line, text in wording.rows(run.account)
+                _row(label, line, text, lane_xs) for label, line, text in wording.rows(run.account)
             ],
             chains=wording.chains(run.account),
             style=Markup(asset("page.css")),
@@ -81,12 +81,13 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
     )
 
 
-def _row(label: str, line: Line, sentence: str, places: dict[str, int]) -> AccountRow:
+def _row(label: str, line: Line, sentence: str, lane_xs: dict[str, int]) -> AccountRow:
     arrows = []
     for arrival in line.arrivals:
         senders = [sender for sender in arrival.senders if sender != arrival.node]
-        arrows += [(places[sender], places[arrival.node]) for sender in senders]
-    actors = [places[node] for node in line.nodes]
-    # A sender has its own message, although it may miss those of the other senders.
-    missed = [places[node] for node in line.missed if node not in line.nodes]
+        arrows += [(lane_xs[sender], lane_xs[arrival.node]) for sender in senders]
+    actors = [lane_xs[node] for node in line.nodes]
+    # Several nodes may send in one line. Don't mark a sender as having missed the message, because
+    # it has at least its own.
+    missed = [lane_xs[node] for node in line.missed if node not in line.nodes]
     return AccountRow(label, sentence, line.action, actors, arrows, missed)

@@ -85,11 +85,12 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     messages: MessageLog
     timeline: TimelineCollector
     workload: Workload
+    """The load on the nodes' CPUs and network; not the scenario's workload of transactions."""
     log: RequestLog
     recording: Recording | None = None
     """Set if the data comes from the recording, because there is no complete replay."""
     plan: Sequence[tuple[Submission, str]] = ()
-    """The planned steps with their clients; only a replay has them."""
+    """The transactions that the scenario planned, each with its client; only a replay has them."""
 
     @lazy
     def protocol(self) -> Declaration:
@@ -158,8 +159,9 @@ def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
 def _with_stored_starts(requests: Requests, folder: Path) -> Requests:
     """Corrects the start of each request's wait from the run's database, if it has one.
 
-    A request's wait excludes the time in which it only waited for earlier steps that ran on time
-    (``prompt``). The trace alone doesn't show which steps those are.
+    A request may have to wait for earlier ones, as a trade waits for the buyer's funding. If those
+    ran on time, that interval (``row.prompt``) is not part of the request's own wait. The trace
+    doesn't show such dependencies, but the database has the resulting start times.
     """
     with suppress(Unreadable), opened(folder / run_folder.CHAIN, check=None) as chain:
         stored = chain.rows("requests", ("client", "due_us", "sent_us", "start_us"))
@@ -186,7 +188,7 @@ def observe(
     Raises ``NoSummary``, ``Stopped`` and ``Diverged``.
     """
     summary = read_summary(folder)
-    observed = _prepared(scenario, folder, summary)
+    observed = _empty_observed(scenario, folder, summary)
     trace = folder / run_folder.TRACE
     if summary.world == "processes":
         return _from_recording(observed, Recording(trace, REAL))
@@ -216,8 +218,8 @@ def observe(
     )
     if replayed.equal:
         return msgspec.structs.replace(observed, plan=replayed.plan)
-    # If the whole trace matches, or the scenario isn't the summary's, the folder is inconsistent.
-    # Otherwise the replay itself took another course, and the recording is used.
+    # The replay differs from the stored run. If only the summary disagrees, the folder's files
+    # contradict each other. Otherwise the replay took another course, and the recording is used.
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))
@@ -230,18 +232,18 @@ def _abridged(
     summary: RunSummary,
     progress: Callable[[Progress], None] | None,
 ) -> Observed | None:
-    """Builds report data from the saved trace, with the messages of the first requests. None if the
-    trace is not that of the summary, or the replay differs from it."""
+    """Builds a large run's data from its recording, and replays only its start, for the messages.
+    Returns None if the recording doesn't match the summary's digest or the replay."""
     why = f"the run is large, so its replay stops after {FIRST_REQUESTS} requests"
     recording = Recording(folder / run_folder.TRACE, why, is_abridged=True)
-    observed, recorder = _prepared(scenario, folder, summary), Recorder()
+    observed, recorder = _empty_observed(scenario, folder, summary), Recorder()
     _listen(recorder, observed)
     recording.feed(recorder, observed.workload)
     if recorder.digest() != summary.digest:
         return None
     sent_us = sorted(row.sent_us for row in observed.log.rows.values() if row.sent_us is not None)
     recording.diverges_us = max(sent_us[: FIRST_REQUESTS + 1], default=0)
-    start = _prepared(scenario, folder, summary)
+    start = _empty_observed(scenario, folder, summary)
     replayed = replay(
         scenario,
         folder,
@@ -260,9 +262,12 @@ def _abridged(
 
 
 def _from_recording(played: Observed, recording: Recording) -> Observed:
-    """Builds report data from the saved trace, for a run without a matching replay. ``played`` has
-    the data of any attempted replay, whose messages are kept up to where it diverged."""
-    observed = _prepared(played.scenario, played.folder, played.summary)
+    """Builds report data from the saved trace, for a run without a matching replay.
+
+    If the trace has no messages, they are taken from ``played``, the data of the attempted replay,
+    up to the time at which that replay diverged.
+    """
+    observed = _empty_observed(played.scenario, played.folder, played.summary)
     recorder = Recorder()
     recorder.seal()  # no digest is needed
     _listen(recorder, observed)
@@ -274,8 +279,9 @@ def _from_recording(played: Observed, recording: Recording) -> Observed:
     return msgspec.structs.replace(observed, messages=messages, recording=recording)
 
 
-def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed:
+def _empty_observed(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed:
     """Returns an ``Observed`` with empty collectors, which ``_listen`` connects to a trace."""
+    # Only a sample of the messages is kept, which favours those near these moments.
     moments = [fault.from_us for fault in summary.faults]
     moments += [fault.until_us for fault in summary.faults if fault.until_us is not None]
     if summary.first_violation is not None:

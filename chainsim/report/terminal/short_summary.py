@@ -4,8 +4,8 @@ From the top, it has the *opening* (a few sentences on what happened), a timelin
 table on the scenario's *steps* (its planned actions), a table of figures, and the verdict. An
 ``Overview`` supplies the texts, and this module decides how many rows there is room for.
 
-Each table shows its worst rows, and counts the rest. Violations, forks and defaults keep their full
-text, even if the summary then scrolls. A fork's branches are drawn last, beside the verdict.
+Each table shows its worst rows, and counts the rest. Violations, forks and payment defaults keep
+their full text, even if the summary then scrolls. A fork's branches are drawn above the verdict.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ STEP_LINES: Final = 4
 """The maximum height of the table of steps."""
 MIN_FIGURE_LINES: Final = 5
 """The lines that the table of steps must leave to the table of figures."""
-GIVES_WAY: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
+DROPPED_FIRST: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
 """The topics whose rows are left out first, to make room for rows on losses and their causes."""
 
 
@@ -81,14 +81,14 @@ class ShortSummary:
             lanes,
             self._grid(steps.shown),
             self._grid(figures.shown),
-            # A summary that scrolls has what went wrong on its last screen.
+            # Failures come last, so that they stay on the screen if the summary scrolls.
             [branches_view(fork, console)] if fork else [],
             [*_clues(summary), *self._grid(overview.findings)],
         ]
         self._parts: Final = [Group(*part) for part in parts if part]
 
     def before_tables(self) -> Group:
-        """Returns the summary without its footer, as the beginning of the full summary."""
+        """Returns the summary without its footer, for ``--verbose``, which prints more below it."""
         return _spaced([*self._parts, self.verdict], len(self._parts))
 
     def alone(self, commands: list[Text]) -> tuple[Group, list[Text]]:
@@ -115,10 +115,10 @@ class ShortSummary:
         heights = [len(Text(row.text).wrap(self._console, width, overflow="fold")) for row in rows]
         count = shown_rows(heights, max_lines)
         shown, left_out = rows[:count], rows[count:]
-        figures = [row for row in shown if row.topic in GIVES_WAY]
+        figures = [row for row in shown if row.topic in DROPPED_FIRST]
         if figures and any(row.topic in (Topic.LOSS, Topic.CAUSE) for row in left_out):
-            # Hiding a loss or its cause would mislead more than hiding a performance figure. So
-            # move the last such figure to the end, under a topic that isn't moved again.
+            # A loss or its cause matters more than a performance figure. So move the last such
+            # figure to the end, and try again. Its new topic keeps it from being moved twice.
             others = [row for row in rows if row is not figures[-1]]
             return self._fitted([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
         if nouns := Counter(NOUNS[row.topic] for row in left_out):
@@ -130,8 +130,8 @@ class ShortSummary:
 def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
     """The parts, with an empty line before each of the last ``gaps`` ones."""
     body: list[RenderableType] = []
-    for place, part in enumerate(parts):
-        if place and place >= len(parts) - gaps:
+    for index, part in enumerate(parts):
+        if index and index >= len(parts) - gaps:
             body.append(Text())
         body.append(part)
     return Group(*body)

@@ -27,8 +27,8 @@ from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import to_document
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 
-_TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
-"""The fields of a fault that its label and timing already show."""
+_TIMING_FIELDS: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
+"""The fields of a fault that its row already shows, as label or bar, and so its note omits."""
 _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
     NodeFault: frozenset({"node", "nodes"}),
     LineFault: frozenset({"from", "to", "node"}),
@@ -52,7 +52,8 @@ class Load(msgspec.Struct, frozen=True):
 
 
 class Planned(msgspec.Struct, frozen=True):
-    """One fault in the scenario's schedule; ``windows`` is empty if an event triggers it."""
+    """The row of one fault. ``note`` lists its targets and settings. ``windows`` are the periods in
+    which it is active, and are empty if an event triggers it."""
 
     label: str
     windows: tuple[Window, ...]
@@ -81,7 +82,7 @@ def loads(scenario: Scenario) -> Iterator[Load]:
 
 
 def planned(scenario: Scenario) -> Iterator[Planned]:
-    """The schedule of each fault of a scenario, in file order."""
+    """Yields a row for each fault of a scenario, in file order."""
     clock = clock_of(scenario)
     for fault in scenario.faults:
         periods = tuple(windows(fault, scenario.duration)) if fault.when is None else ()
@@ -112,7 +113,8 @@ def tick_us(horizon: int, max_ticks: int) -> int:
 def dated_ticks(horizon: int, columns: int, clock: Clock) -> dict[int, str]:
     """Returns time -> label for the axis of a run with 24-hour days, ``columns`` characters wide.
     A tick at midnight shows the date, and any other the clock time."""
-    # Both divisions round up: to the time that one label covers, and then to whole days.
+    # Ticks must be at least one label apart. Take the next round step, or else a whole number of
+    # days. (`-(-a // b)` divides and rounds up.)
     least_us = -(-horizon * _COLUMNS_PER_DATE // columns)
     whole_days_us = -(-least_us // CLOCK_DAY_US) * CLOCK_DAY_US
     step_us = next((step for step in _CLOCK_STEPS_US if step >= least_us), whole_days_us)
@@ -135,7 +137,7 @@ def _note(fault: Fault, period: str) -> str:
 
 
 def _targets(fault: Fault) -> str:
-    """Words the nodes or links that a fault hits, like "v1 v2", "v1 -> v2" or "v1 | v2 v3 v4"."""
+    """Formats the nodes or links that a fault hits: "v1 v2", "v1 -> v2" or "v1 | v2 v3 v4"."""
     if isinstance(fault, Partition):
         # Smallest group first, so that it stays visible in a truncated line.
         between = " -> " if fault.asymmetric else " | "
@@ -155,7 +157,7 @@ def _details(fault: Fault) -> Iterator[str]:
     )
     for field in msgspec.structs.fields(type(fault)):
         name = field.encode_name
-        if name in _TIMES | target_fields or name not in document:
+        if name in _TIMING_FIELDS | target_fields or name not in document:
             continue
         if getattr(fault, field.name) == field.default:
             continue
@@ -173,7 +175,8 @@ def _plain(value: Any) -> str:
 
 
 def _trigger(fault: Fault, when: When) -> str:
-    """Words the event that starts a fault or, for a fault with ``ENDS_THEN``, that ends it."""
+    """Describes the event that starts a fault, as in "when height 12 at any node". A fault with
+    ``ENDS_THEN`` is active from time 0 and ends at the event, so its text begins with "until"."""
     if when.event == STAGE_ENDED:
         return f"after the previous stage{_lasting(fault)}"
     words = [when.event.replace("-", " ")]
@@ -191,7 +194,7 @@ def _trigger(fault: Fault, when: When) -> str:
 
 
 def _lasting(fault: Fault) -> str:
-    """Words how long a triggered fault lasts, like ", for 8s"; empty if no time is set."""
+    """Describes how long a triggered fault lasts, like ", for 8s"; empty if no time is set."""
     if fault.ENDS_THEN:
         return ""
     length_us = fault.length_us()

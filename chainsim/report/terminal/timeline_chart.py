@@ -35,8 +35,8 @@ WIDEST: Final = 120
 """``NARROWEST`` and ``WIDEST`` bound the width of the chart column, in characters."""
 COLUMNS_PER_TICK: Final = 9
 WIDEST_NOTE: Final = 60
-FULL: Final = 4
-"""The fewest transactions in a column that are drawn at full height."""
+MIN_FULL_COUNT: Final = 4
+"""A column is drawn at full height only if it has at least this many transactions."""
 
 
 class Glyphs(msgspec.Struct, frozen=True):
@@ -102,8 +102,8 @@ class _Chart:
         table.add_column(no_wrap=True, width=self._width)
         table.add_column(style="dim", overflow="fold")
         show = self._clock.at if self._clock.is_real else show_duration
-        cut = "" if self._end_us == self._duration_us else f"(ends by {show(self._duration_us)})"
-        table.add_row("", self._axis(), cut)
+        end = "" if self._end_us == self._duration_us else f"(ends by {show(self._duration_us)})"
+        table.add_row("", self._axis(), end)
         for line in load:
             table.add_row(line.label, self._density(line.times_us), line.note)
         for fault in faults:
@@ -139,10 +139,11 @@ class _Chart:
             return glyphs.nothing
         if peak == 1:
             return glyphs.once
-        # A low steady rate puts one or two transactions in a column. Scaled to so low a peak, it
-        # would look like bursts.
-        full = max(peak, FULL)
-        return glyphs.levels[-(-count * len(glyphs.levels) // full) - 1]
+        # A low steady rate puts one or two transactions in a column. If two filled the column,
+        # that rate would look like bursts.
+        full = max(peak, MIN_FULL_COUNT)
+        level = -(-count * len(glyphs.levels) // full)  # rounded up, so at least 1
+        return glyphs.levels[level - 1]
 
     def _bars(self, fault: Planned) -> Text:
         cells = [self._glyphs.nothing] * self._width

@@ -1,8 +1,8 @@
 """Describes a settled deal in one line of text, such as ``ash transfers 5.00 USD to elm``.
 
 A *deal* is one movement of value on the ledger: a quantity of an asset goes from the *giver*'s
-account to the *taker*'s, and cash may go back. For income such as a coupon, the giver is the holder
-of the security. The line is the same in the outputs for both sides.
+account to the *taker*'s, and cash may go back. A coupon is recorded like a sale: the giver is the
+holder of the security, and receives the cash from the taker, its issuer.
 """
 
 from __future__ import annotations

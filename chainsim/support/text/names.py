@@ -32,7 +32,8 @@ def names(nodes: Iterable[str]) -> str:
 
 def fit_names(names: Sequence[str], width: int, more: str = " +{}") -> str:
     """Lists ``names`` in at most ``width`` characters: all of them, else with ranges such as
-    ``v3..v9``, else the first few and ``+5``. The first name or range is kept even if too long."""
+    ``v3..v9``, else the first few and a count such as ``+5``, for which ``more`` is the template.
+    The first name or range is kept even if it is too long."""
     if len(line := ", ".join(names)) <= width:
         return line
     parts = list(_ranges(names))
@@ -48,7 +49,7 @@ def _ranges(names: Sequence[str]) -> Iterator[tuple[str, int]]:
     """Yields (text, number of names that it covers) for each single name and each range."""
 
     def run_of(entry: tuple[int, str]) -> tuple[str, int]:
-        # Consecutively numbered names share their prefix, and their number minus their position.
+        # Along v3, v4, v5, both the prefix and (number - position) stay the same, so group by them.
         place, name = entry
         match = _NUMBERED.fullmatch(name)
         return (match[1], int(match[2]) - place) if match else (name, place)

@@ -18,19 +18,20 @@ _NAMES: Final = {10**6: "million", 10**9: "billion", 10**12: "trillion"}
 
 
 class Scale(msgspec.Struct, frozen=True):
-    """The multiple of an asset in which a table or an axis counts."""
+    """The unit in which a table column or a chart axis shows amounts, such as millions of EUR."""
 
     label: str
     """The text for the header: ``trillion IDR``, ``EUR`` or ``million PKR of PIB-5Y``."""
     minor: int
-    """The minor units that a displayed 1 stands for."""
+    """The number of minor units in one displayed unit: 100,000,000 cents for ``million EUR``."""
     places: int
     """The number of decimal places shown."""
     multiple: str = ""
     """The label without the asset: ``million``, or empty."""
 
     def number(self, minor: int) -> str:
-        """An amount without its label, rounded half up. Only zero is shown as zero."""
+        """Formats an amount without its label, rounded half up. An amount that would be rounded to
+        zero is shown as ``<0.01``."""
         # The amount in units of the last digit shown.
         steps = (2 * abs(minor) * 10**self.places + self.minor) // (2 * self.minor)
         if minor and not steps:

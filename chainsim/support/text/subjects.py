@@ -18,8 +18,8 @@ from nodes.ledger.values.codes import OK
 
 DEFINING: Final = ("ACCOUNT_OPEN", "AUCTION_OPEN", "SERIES_DEFINE")
 """The transaction types that a ``Subjects`` must learn before it can describe later transactions.
-DVP_PROPOSE (a proposed trade) is left out: only the refusals of that trade's later steps need
-it."""
+DVP_PROPOSE (a proposed trade) is optional, and so not listed: without it, only the description of a
+refused later step of that trade lacks the asset."""
 
 
 class Subjects:

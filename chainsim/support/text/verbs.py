@@ -3,6 +3,8 @@
 A *verb* is a scripted action, such as ``pay`` or ``admit``, that sends one or more transactions
 (its *steps*). ``admit`` and ``expel`` give and take a *seat*, a place in the validator set.
 ``move`` takes investors to another custodian; each investor's part of it is a *lane*.
+
+A *remark* is a clause that is shown after a verb's outcome, such as "the offer stays open".
 """
 
 from __future__ import annotations
@@ -73,8 +75,8 @@ _LICENCE_CHANGES: Final = {
 
 
 def with_unit(verb: Verb, units: Units) -> str:
-    """Formats a verb with the unit of a commodity's amount, such as ounces, which the scenario
-    loader has removed from it."""
+    """Formats a verb, and inserts the unit if its amount is of a commodity, such as ounces of gold.
+    Loading the scenario has dropped that unit from the verb."""
     number, _, series = verb.subject.partition(" ")
     unit = units.series.get(series)
     # An amount without a decimal point is in minor units, so the unit would be wrong.
@@ -106,8 +108,8 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
 
 
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """Says how much arrived if a purchase got less than it ordered, because the offer was shared.
-    Returns an empty string for other outcomes."""
+    """Says how much arrived if a purchase got less than it ordered, because other orders competed
+    for the same offer. Returns an empty string for other outcomes."""
     if outcome.delivered is None or verb.purchase is None:
         return ""
     arrived = "nothing"
@@ -134,7 +136,7 @@ def _leftover(left: Leftover, units: Units) -> str:
     return f"{text} ({'it came later' if left.code in ('', OK) else refusal(left.code)})"
 
 
-def _change(body: tx.Body) -> str:
+def _change_name(body: tx.Body) -> str:
     """Names a lasting change that a verb made before it failed."""
     match body:
         case tx.PartyRegister():
@@ -159,8 +161,8 @@ def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
 
 
 def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[Remark]:
-    """Yields the remarks on a verb's outcome: what a move or a failed verb has left behind, what
-    became of a seat, or that a stated `price` was not paid."""
+    """Yields the remarks on a verb's outcome. They tell what a move or a failed verb has left
+    behind, and what became of a seat. They also warn that a commodity's `price` moves no cash."""
     if outcome.leftovers:
         holdings = listed(_leftover(left, units) for left in outcome.leftovers)
         yield Remark("left-behind", f"left behind: {holdings}")
@@ -174,9 +176,9 @@ def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[R
         text = "nothing was paid, as `price` only values a commodity; `sell` takes money for it"
         yield Remark("caveat", text)
     if outcome.changes:
-        yield Remark("unfinished", f"not undone: {', '.join(map(_change, outcome.changes))}")
-    # An entry node forwards a party's transactions. After a failed move, these customers can still
-    # send only through that of their old custodian.
+        yield Remark("unfinished", f"not undone: {', '.join(map(_change_name, outcome.changes))}")
+    # A customer sends transactions through its custodian's *entry node*. After a failed move, these
+    # customers can still use only the old custodian's.
     lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
     if outcome.code and lanes:
         routes = listed(

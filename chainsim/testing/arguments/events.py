@@ -24,7 +24,8 @@ from consensus.declaring.external import INVALID_DECISION, NOTE, PARENT
 from consensus.types import NodeId, Sequence, View
 from scenarios.tables.expect_spec import MILESTONES
 
-# The filters that apply to an event in a view, and to one that concerns only a block.
+# The filters of `run_until` that make sense for an event: all three for a step of consensus, and
+# two for an event about a block, which has no view.
 _SLOT: Final = ("view", "sequence", "height")
 _BLOCK: Final = ("sequence", "height")
 
@@ -44,6 +45,7 @@ A validator's event is seen only once it is durable. To inject a fault before th
 ``when``.
 """
 OF_CLIENTS: Final = ("submitted", "final")
+"""The events that happen at a client, and not at a validator."""
 _OF_PBFT_AND_QBFT: Final = (
     "pre-prepare-accepted",
     "prepared",
@@ -110,7 +112,8 @@ def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Re
 
 
 def _is_declared(event: str, protocol: Declaration) -> bool:
-    """Whether the declaration of a protocol shows that ``event`` is recorded when it happens."""
+    """Whether the protocol is known to report ``event`` whenever it happens. If so, a wait that
+    timed out proves that the event did not happen."""
     if event == LEADER_ELECTED:
         # A hosted protocol (a user's ``Node`` or external program) need not have or name leaders.
         return protocol.elects and not protocol.is_hosted
@@ -122,8 +125,8 @@ def _is_declared(event: str, protocol: Declaration) -> bool:
 
 
 def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
-    """Warn if ``count`` equals the number of validators, which suggests a wait for all of them, but
-    the count was reached because some validators had the event more than once."""
+    """Warn of a likely mistake: with four validators, ``count=4`` suggests a wait for each of them,
+    but it was satisfied because one validator had the event twice and another not at all."""
     nodes = set(watch.met_by)
     if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
         missing = listed(first_few(node for node in validators if node not in nodes))
@@ -132,8 +135,8 @@ def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
 
 
 def occurrence_of(record: Record) -> Occurrence | None:
-    """Return the event that a record stands for, or None if tests can't wait for it. Examples of
-    the latter are a message, and a block or state that a restart reads from disk."""
+    """Return the event that a record stands for, or None if tests can't wait for it. For example,
+    they can't wait for a single message, or for a block that a restart reads from disk."""
     match record:
         case records.Signed(view=view, sequence=block):
             return Occurrence("signed", view, block, block)
@@ -175,7 +178,8 @@ class Watch(msgspec.Struct):
     filters: Filters
     left: int
     replayed: Container[Record]
-    """The records of old milestones that a restarted node has announced again. They don't count."""
+    """The records with which a restarted node repeats milestones from before its crash. They don't
+    count as new events."""
     met_by: list[NodeId] = []
     """The node of each matching record so far."""
 

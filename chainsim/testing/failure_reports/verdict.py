@@ -25,6 +25,7 @@ _NO_HARM: Final = (
     "That alone fails no check. If your handle is meant to do so, ignore this warning; "
     "a test with faults, or a sweep, can show whether it does harm."
 )
+"""Follows each advice of a check. ``handle`` is the method of a user's subclass of the replica."""
 
 
 def failure(result: RunResult, complaints: Sequence[str], scenario: Scenario) -> str:
@@ -80,8 +81,8 @@ def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str
     liveness = next(check for check in simulation.suite.checks if isinstance(check, Liveness))
     stall = liveness.longest_wait(world.now_us)
     if stall is not None:
-        # The check's diagnosis of the cause is left out. It assumes that the node has missed its
-        # deadline and can reach its peers, which need not be true here.
+        # Leave out the check's diagnosis of the cause. That diagnosis assumes that the node has
+        # missed its deadline and can reach its peers, which need not be true here.
         yield stall.stuck
         yield stall.activity
         for section in stall.observations:

@@ -44,8 +44,9 @@ from scenarios.verbs.spec import Verb
 
 # The values of ``Injected.index`` for calls that added no fault to the scenario.
 _VERB: Final = -1
-_NOBODY: Final = -2
+_NO_NODES: Final = -2
 _OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
+"""The part of an error message that explains why a fault can't be healed."""
 
 
 class Injected(GivesHints):
@@ -62,14 +63,14 @@ class Injected(GivesHints):
         self._cluster.heal(self)
 
     def __enter__(self) -> Self:
-        if self.index != _NOBODY and not self._cluster._can_heal(self.index):  # noqa: SLF001
+        if self.index != _NO_NODES and not self._cluster._can_heal(self.index):  # noqa: SLF001
             raise WrongUse(f"`with` can't heal this fault: {_OWN_TIMING}")
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         if error is None and not self._cluster.has_ended:  # a failed run is saved as it stood
             self.heal()
-        elif self.index != _NOBODY and _is_cancellation(error):
+        elif self.index != _NO_NODES and _is_cancellation(error):
             # Remember the test's line, for a warning if the fault is still active at its end.
             self._cluster._oversights.cancelled[self.index] = caller()  # noqa: SLF001
 
@@ -95,7 +96,7 @@ class FaultOperations(TimeOperations):
         if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
             fields["nodes"] = flattened(fields["nodes"])
             if not fields["nodes"]:  # as in crash([]), whereas crash() is an error
-                return Injected(self, _NOBODY)
+                return Injected(self, _NO_NODES)
         if kind in VERB_OF:
             with as_wrong_use():
                 table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
@@ -185,8 +186,9 @@ class FaultOperations(TimeOperations):
                 if index not in changes and not _is_over(faults[index], now_us):
                     name = kit_name(faults[index])
                     warn_untested(f"heal can't end the fault {name}: {_OWN_TIMING}")
-        # If the running simulation can't end a fault in place, it is rebuilt and replayed. That
-        # replay must repeat the past exactly, unless the new end changes which hosts a fault names.
+        # If the running simulation can't end a fault, it is rebuilt and replayed from the start.
+        # Normally the replay must repeat the past exactly. But a name can be both a node and a
+        # party, and a new end time may change which of them the fault hits.
         scheduler = self._simulation.world.faults
         changes_past = any(starmap(scheduler.changes_targets, changes.items()))
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
@@ -208,7 +210,8 @@ class FaultOperations(TimeOperations):
                 yield place, text
 
     def _own_indices(self, injected: Sequence[object]) -> Sequence[int]:
-        """Return the indices of the given faults, skipping those that this cluster can't heal."""
+        """Return the scenario's indices of the given faults. Skips, with a warning, those that
+        belong to another cluster or were carried out as verbs."""
         indices = []
         for fault in injected:
             if not isinstance(fault, Injected):
@@ -221,7 +224,7 @@ class FaultOperations(TimeOperations):
                 )
             elif fault.index == _VERB:
                 warn_untested("heal can't undo a change of validators or licences")
-            elif fault.index != _NOBODY:
+            elif fault.index != _NO_NODES:
                 indices.append(fault.index)
         return indices
 
@@ -240,7 +243,8 @@ class FaultOperations(TimeOperations):
                 advise(Advice(note))
         next_us = self._stepper.now_us + 1
         recorded = self._recording.faults
-        # Some faults change the checks or the plan of the run, which must then be rebuilt.
+        # Most faults can be added to the running simulation. Those that change the checks or the
+        # planned transactions require a rebuild, which replays the run from its start.
         is_in_place = all(map(self._simulation.can_add, faults))
         if is_in_place:
             faults = tuple(counting_from(fault, next_us) for fault in faults)

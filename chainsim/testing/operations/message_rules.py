@@ -1,8 +1,10 @@
 """The methods with which a test drops, holds or delays messages in its simulated ``Cluster``.
 
-``c.drop("prepare", to="r3")`` and the like all inject a fault of the kind ``mangle``. A test may
-also select messages with a function. A saved scenario can't contain that function, so it lists the
-function's *picks*: the ordinal numbers of the chosen messages among those that match the fault.
+``c.drop("prepare", to="r3")`` and the like all inject a fault of the kind ``mangle``.
+
+A test may also select messages with a function. The run can be saved as a scenario file, which
+can't contain that function. So the messages that pass the fault's other filters are numbered, and
+the file lists the numbers that the function chose. These are the fault's *picks*.
 """
 
 from __future__ import annotations
@@ -47,9 +49,10 @@ class MessageRules(FaultOperations):
 
         ``types``, or ``type``, may be a function of a ``MessageRow``, as in
         ``drop(lambda m: m.sequence > 2)``. It is called once for each message and receiver that
-        pass the other filters. A saved scenario lists its choices up to the test's end, so that
-        list holds only for this seed and these faults. The checks of liveness assume that it may
-        choose any message that passes the other filters, so give those too.
+        pass the other filters. A saved scenario lists the messages that it chose, so that file is
+        valid only for the same seed and faults. The liveness checks can't look into the function,
+        and assume that it may choose any message that passes the other filters. So make those as
+        narrow as you can.
 
         Ordered links, as under Raft, resend a dropped message.
         """
@@ -97,7 +100,8 @@ class MessageRules(FaultOperations):
             raise
 
     def _chooser(self, index: int, function: Callable[[MessageRow], object]) -> Chooser:
-        """Let a test's function choose the messages of fault ``index``, and record its choices."""
+        """Wraps a test's filter ``function`` as the callback that the simulation calls for each
+        candidate message of fault ``index``. The callback records the chosen ``number``s."""
         picks = self._recording.picks
         last_asked = 0
 
@@ -114,13 +118,14 @@ class MessageRules(FaultOperations):
 
         def choose(number: int, now_us: int, identity: Identity, message: Message) -> bool:
             nonlocal last_asked
-            # Some operations replay the run. The function may have state, so it isn't asked again.
+            # A replay of the run offers the same messages again. The function may have state, so
+            # those get the recorded answer instead of a second call.
             if number > last_asked:
                 last_asked = number
                 # The first two items of a message's identity are the indices of its hosts.
                 sender, receiver = (self._simulation.world.hosts[end].id for end in identity[:2])
                 row = message_row(now_us, sender, receiver, message, "sent")
-                # ``ask`` returns None, so the run ends only if the test's function has raised.
+                # ``ends_run`` calls ``ask``, and is true only if the test's function raised.
                 if self._predicates.ends_run(partial(ask, number, row)):
                     self._stepper.stop_after(now_us)
             return number in picks.get(index, ())

@@ -65,7 +65,9 @@ class Controls(NamedTuple):
     send: Callable[[str, Transaction, tuple[str, ...], str], Ticket]
     """Submits a transaction, given the party, the transaction, its co-signers and an entry node."""
     send_verb: Callable[[Verb], None]
+    """Sends all transactions of a verb, beginning now."""
     entry_node: Callable[[str | None], str]
+    """Returns the id of the entry node that a ``via`` argument names; empty if there is none."""
     run_to_answer: Callable[[int], None]
     """Runs until the given time, or until a client gets a result or gives up."""
     run_for: Callable[[int], None]
@@ -204,7 +206,7 @@ class PartySession:
             return Lookup(
                 answer.height, guarded(verb_result(self._stepper, verb)), found_by="reference"
             )
-        # A receipt has a ``content`` only if it was found by its reference.
+        # ``content`` is the transaction's digest, which only a lookup by reference returns.
         receipt = answer.receipt
         if receipt is None or (isinstance(key, str) and not receipt.content):
             return Lookup(answer.height, None)
@@ -311,7 +313,8 @@ class Business(GivesHints, Generic[R]):
         via: str | None = None,
     ) -> R:
         """Transfers any asset. A repetition with the same ``reference`` has the first result.
-        The hash of ``travel_data``, the payer's and payee's details, meets the travel rule."""
+        ``travel_data`` has the payer's and payee's details that the FATF travel rule requires; the
+        ledger stores their hash."""
         return self._verb(
             via, pay=amount, from_=self.id, to=to, reference=reference, travel_data=travel_data
         )
@@ -328,8 +331,8 @@ class Business(GivesHints, Generic[R]):
         via: str | None = None,
     ) -> R:
         """Creates cash, a commodity, or debt at a ``price`` per 100 or a ``rate`` like ``"5%"``.
-        The ``price`` of a commodity only values it for the programme cap. ``pay_from`` is the
-        buyer's account that pays for debt."""
+        A commodity's ``price`` moves no cash, and only counts toward the cap on all issuance.
+        ``pay_from`` is the buyer's account that pays for debt."""
         terms = {"price": price, "rate": rate, "reference": reference, "pay_from": pay_from}
         return self._verb(via, issue=amount, by=self.id, to=to, **terms)
 
@@ -377,7 +380,8 @@ class Business(GivesHints, Generic[R]):
         via: str | None = None,
     ) -> R:
         """Changes the limits on a series' holders, as in ``max_abroad="20%"``. ``"none"`` lifts a
-        limit, and one that is left out stays. Under older rules, the validators first upgrade."""
+        limit, and one that is left out stays. If the ledger's rules are too old for such limits,
+        the validators first upgrade them."""
         shares = {"max_abroad": max_abroad, "max_share": max_share}
         counts = {"max_investors": max_investors, "hold_days": hold_days}
         return self._verb(via, restrict=series, by=self.id, reference=reference, **shares, **counts)
@@ -411,7 +415,8 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, suspend=exchange, by=self.id)
 
     def revoke(self, exchange: str, *, via: str | None = None) -> R:
-        """Ends a licence for good. The result's ``detail`` says whether the seat goes too."""
+        """Ends a licence for good. The result's ``detail`` says whether the exchange also loses its
+        seat as a validator."""
         return self._verb(via, revoke=exchange, by=self.id)
 
     def move(self, subject: str, *, by: str | None = None, via: str | None = None) -> R:
@@ -447,8 +452,9 @@ class SimulatedParty(Business[Result]):
     def submit_all(
         self, transactions: Transactions, *, cosigners: Iterable[str] = (), via: str | None = None
     ) -> list[Result]:
-        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Only
-        transfers overlap. After a time-out, the remaining lines are not sent."""
+        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``.
+        Consecutive transfers are sent together, and all others one by one. After a time-out, the
+        remaining lines are not sent."""
         requests, groups = self._session.submit_all(transactions, cosigners, via)
         for group in groups:
             self.wait(*group)

@@ -32,7 +32,8 @@ Transcript = Sequence[tuple[bytes, bytes]]
 """Each event of a run, with the node's answer."""
 
 NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
-"""Set in the new process, so that a module that runs a scenario on import starts no further one."""
+"""An environment variable that marks the new process. If the user's module runs a scenario when it
+is imported, that run then skips this check, and so doesn't start processes without end."""
 _NOT_IMPORTABLE: Final = "it can't be loaded there. Define the class in a module of its own"
 _ACTS_DIFFERENTLY: Final = (
     "it acts differently there. Replace any patch by a subclass, and sort the sets in its loops"
@@ -82,9 +83,9 @@ def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
     first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
     if own_seed is not None and first == original:
         return
-    # Compare two new processes with different hash seeds, so that the verdict is reproducible. A
-    # comparison with this process would not be: a test may have patched the class here, and a
-    # random hash seed often orders a small set just as the new process did.
+    # Compare two new processes with different hash seeds, so that the verdict is reproducible. This
+    # process is a poor reference: a test may have patched the class here, and its random hash seed
+    # may by chance order a small set just as the new process did.
     second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
     advice = (
         "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
@@ -101,7 +102,8 @@ def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
     except ChildFailure as failure:
         failure.needs_hash_seed = own_seed is None
         raise
-    # Two processes that agree prove nothing about a run which neither of them repeated.
+    # The new processes agree with each other. That says nothing about the original run, unless they
+    # also gave its answers.
     for answers in (first, second):
         if len(answers) < len(lines) or not all(map(_is_same, answers, original)):
             raise _NotRepeated(_ACTS_DIFFERENTLY)

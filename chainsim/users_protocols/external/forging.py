@@ -1,15 +1,18 @@
 """Chooses the fields of a user's messages that a simulated attacker may forge, and rejects
 forgeries of the wrong type. The user's protocol is a Python subclass of ``Node``.
 
-The attacker (the behaviour ``alter-messages``) sees a message only as a *document*: its JSON form
-(see ``values.py``), in which the *mark* "@" introduces the name of a class or collection. It swaps
-values among fields of the same name. ``Fields`` lists those *mutable* fields. It leaves out
-*signers*, the fields whose node ids stand for signatures, and the inside of *certificates*, which
-are collections of signed votes. A ``Layout`` recognises both.
+The attacker (the behaviour ``alter-messages``) sees a message only as a *document*, its JSON form,
+such as ``{"@": "Vote", "round": 4, "signer": "v1"}``. The *mark* "@" introduces the name of a class
+or of a collection, as in ``{"@set": [1, 2]}`` (see ``values.py``).
+
+The attacker swaps values among fields of the same name. ``Fields`` lists the *mutable* fields that
+it may change. It can't forge signatures, so two things are left out: *signer* fields, whose node
+ids stand for signatures, and the inside of *certificates*, which are collections of signed votes.
+A ``Layout`` recognises both.
 
 A real receiver's parser would reject a value of the wrong type, so ``Grammar`` does. It learns the
-types from the run's genuine messages, because annotations may be missing or wrong, and don't tell
-a *token* (a string that stands for a batch of requests) from a hash.
+types from the run's genuine messages, because annotations may be missing or wrong. Nor can an
+annotation tell a hash from a *token*, the string that stands for a batch of requests.
 """
 
 from __future__ import annotations
@@ -33,13 +36,14 @@ Mutable = Iterable[Key] | Mapping[str, Key | Sequence[Key]]
 """The fields that an attacker may forge: their keys, or a name and a path for each."""
 
 KIND_FIELDS: Final = ("kind", "type")
+"""The fields that name a message's type, if it is plain data."""
 MAX_FIELDS: Final = 24
 """Once this many of a message's fields are listed, no further nested ones are added."""
 SHORT_TUPLE: Final = 4
-"""Each item of a tuple up to this length is a field. In other collections, only the last item
-is."""
+"""In a tuple up to this length, the attacker may forge each item. In any other collection, it may
+forge only the last item."""
 MAX_UNREAD_BYTES: Final = 1 << 25
-"""The maximum total size of the genuine messages whose types have not been analysed yet."""
+"""``Grammar`` postpones the analysis of genuine messages until they take up this many bytes."""
 _NOT_IN_LABEL: Final = re.compile(r"[^A-Za-z0-9_./+-]")
 
 
@@ -74,11 +78,11 @@ class Fields:
         self._sender: Final = sender
         self.signer_keys: Final = tuple(layout.keys)
 
-    def of(self, document: Any, listed: Mutable | None) -> dict[str, Path]:
-        """Return the name and path of each mutable field, breadth first. ``listed`` has the fields
+    def of(self, document: Any, declared: Mutable | None) -> dict[str, Path]:
+        """Return the name and path of each mutable field, breadth first. ``declared`` has those
         that the protocol has named, if any. Raises ``ValueError``."""
         self._check_signers(document)
-        waiting = deque(self._outermost(document, listed))
+        waiting = deque(self._outermost(document, declared))
         paths: dict[str, Path] = {}
         while waiting:
             name, path, value = waiting.popleft()
@@ -96,13 +100,13 @@ class Fields:
                 waiting += self._inside(name, path, value)
         return paths
 
-    def _outermost(self, document: Any, listed: Mutable | None) -> list[tuple[str, Path, Any]]:
-        """Return (name, path, value) for the listed fields, or else for the top-level ones."""
-        if isinstance(listed, Mapping):
-            return [(name, *_located(document, path)) for name, path in listed.items()]
-        if listed is not None:
-            keys = [listed] if isinstance(listed, str) else listed
-            return [(str(key), *_located(document, key)) for key in keys]
+    def _outermost(self, document: Any, declared: Mutable | None) -> list[tuple[str, Path, Any]]:
+        """Return (name, path, value) for the declared fields, or else for the top-level ones."""
+        if isinstance(declared, Mapping):
+            return [(name, *_locate(document, path)) for name, path in declared.items()]
+        if declared is not None:
+            keys = [declared] if isinstance(declared, str) else declared
+            return [(str(key), *_locate(document, key)) for key in keys]
         if parts(document) and MARK not in parts(document):
             raise ValueError(
                 "a Byzantine protocol must list the fields of plain data that an attacker may "
@@ -127,7 +131,8 @@ class Fields:
             yield f"{name}.last", (*path, key), members[key]
 
     def _may_alter_parts(self, key: Key, value: Any) -> bool:
-        """Whether the sender can change parts of ``value`` without breaking a signature."""
+        """Whether the sender can change parts of ``value`` without breaking a signature. It can't
+        if ``value`` is a certificate, or is signed by another node."""
         members = parts(value)
         if not members or self._layout.entries(key, value):
             return False
@@ -135,8 +140,8 @@ class Fields:
         return all(members[key] == self._sender for key in named)
 
     def _check_signers(self, document: Any) -> None:
-        """Raise ``ValueError`` if a signer field holds something that the attacker wouldn't
-        recognise as signers, and so would forge."""
+        """Raise ``ValueError`` if a signer field holds anything but node ids. The attacker wouldn't
+        recognise such a value as a signature, and would forge it, which no real attacker can."""
         layout = self._layout
         for holder in containers(document) if layout.keys else ():
             for key, value in holder.items() if type(holder) is dict else ():
@@ -153,13 +158,13 @@ class Fields:
 
 def _is_uniform(path: Path, items: list[Any]) -> bool:
     """Whether a JSON list is a collection of similar items, and not a tuple such as (round, id)."""
-    if path and MARK in str(path[-1]):
+    if path and MARK in str(path[-1]):  # it was a Python list or set
         return True
     classes = {parts(item).get(MARK) for item in items}
     return len(classes) == 1 and None not in classes
 
 
-def _located(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
+def _locate(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
     """Translate a path in a message to the path in its JSON. Returns that path and its value."""
     path: list[Key] = []
     for key in [keys] if isinstance(keys, str | int) else keys:
@@ -176,8 +181,9 @@ def _located(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
 
 
 class Grammar:
-    """Learns the types that genuine messages have in each *place* (a field of a class, or a
-    position in plain data), and admits only forgeries that have those types."""
+    """Learns the types that genuine messages have in each *place*, and admits only forgeries that
+    have those types. A place is a field of a class, such as ``Vote.round``, or a position in plain
+    data."""
 
     def __init__(self, codec: Codec, layout: Layout, tokens: Container[str]) -> None:
         self._codec: Final = codec
@@ -203,11 +209,12 @@ class Grammar:
         self._unread_bytes = 0
         while self._unread:
             document = msgspec.json.decode(self._unread.pop())
-            for place, sort in self._types(kind_of(document), "", document):
-                self._known.add((place, sort))
-                # A certificate may be emptied, so also allow the type of an empty list or dict.
-                if sort in ("list", "map"):
-                    self._known.add((place, 0 if sort == "list" else ()))
+            for place, shape in self._types(kind_of(document), "", document):
+                self._known.add((place, shape))
+                # An attacker may empty a certificate. ``_types`` gives an empty list the type 0,
+                # and an empty dict the type (), so allow those too.
+                if shape in ("list", "map"):
+                    self._known.add((place, 0 if shape == "list" else ()))
 
     def admits(self, document: Any) -> bool:
         """Whether a forged message has only known types, and its classes accept its values."""
@@ -229,15 +236,21 @@ class Grammar:
     ) -> Iterator[tuple[Hashable, Hashable]]:
         """Yield (place, type) for ``value``, which stands under ``key``, and for all its parts.
 
-        A tuple's type is its length, and a dict's is its keys; only certificates, lists, sets and
-        marked dicts may have any size. With ``is_exact``, the field's annotation is a literal or a
-        tuple of fixed length, so a scalar's type is its value, and a tuple keeps its length.
+        A "type" is any hashable description of a value's shape:
+
+        - A scalar has a name such as "int", "token" or "id", and an object has its class's name.
+        - A certificate, or a Python list, set or marked dict, has "list" or "map", at any size.
+        - A tuple has its length, and a plain dict has its keys.
+
+        ``is_exact`` says that the field is annotated as a ``Literal`` or a tuple of fixed length.
+        A scalar must then keep its value, and a tuple its length.
         """
         members = parts(value)
         if not isinstance(value, dict | list):
             yield place, repr(value) if is_exact else self._scalar_type(value)
             return
-        # One class or set of keys may serve several kinds of messages, with other types in each.
+        # ``kind`` becomes part of the inner places, because one class may serve several kinds of
+        # messages, with different field types in each.
         kind = tuple(str(members[name]) for name in (MARK, *KIND_FIELDS) if name in members)
         if MARK in members:
             yield place, members[MARK]
@@ -253,7 +266,7 @@ class Grammar:
             yield place, shape
             for name, part in members.items():
                 inner = (place, kind, shape, name)
-                yield from self._types(inner, "" if _is_row(value, part) else name, part)
+                yield from self._types(inner, "" if _is_tuple_like(value, part) else name, part)
 
     def _scalar_type(self, value: Any) -> Hashable:
         if type(value) is not str:
@@ -265,7 +278,7 @@ class Grammar:
         return "id" if value in self._layout.ids else "str"
 
 
-def _is_row(wrapper: Any, items: Any) -> bool:
+def _is_tuple_like(wrapper: Any, items: Any) -> bool:
     """Whether a list is used like a tuple, as in ["vote", 4], and so must keep its length."""
     if mark_of(wrapper) != "@list":
         return False

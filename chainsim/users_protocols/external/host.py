@@ -57,7 +57,8 @@ class ObjectHost:
         self._guard: Final = Guard()
         self._class_state: Final = ClassState(self.node_class)
         self.line = b""
-        """The last event, for error messages; empty if events don't come as lines of JSON."""
+        """The JSON line of the last event, for error messages; empty if the caller bypasses
+        JSON."""
         self.error: BaseException | None = None
         """The exception that ended the handler of the last event."""
 
@@ -151,7 +152,7 @@ class ObjectHost:
             self.fail("misuse", f"raised {type(error).__name__} in its invariant")
         finally:
             stopping.raise_if_terminated()
-        # A returned message, list of offenders or generator would be true, and so always pass.
+        # Refuse other results. A message or a list of offenders is truthy, and would seem to pass.
         if not isinstance(result, bool | None):
             returned = f"returned a value of type {type(result).__name__} from its invariant"
             self.fail("misuse", f"{returned}. Use assert, or return True or False")

@@ -30,13 +30,13 @@ MAX_EVENTS_AT_ONCE: Final = 10_000
 """The maximum number of events, such as timers without delay, that a node causes for itself at one
 instant. Without a limit, virtual time might never advance."""
 CENSUS_PARTS: Final = 16
-"""A *census* counts all messages in flight. It is taken whenever one node has sent a sixteenth of
-the allowed number or size."""
+"""A *census* counts all messages in flight, which is slow. So it is taken only each time that one
+node has sent 1/16 of the allowed number or size."""
 
 
 class Oversized(BaseException):
-    """A node has exceeded a limit; the text continues "The protocol at node n1 …". It is no
-    ``Exception``, so that a handler doesn't catch it."""
+    """A node has exceeded a limit. The message continues the sentence "The protocol at node n1 …".
+    This is a ``BaseException``, so that the user's ``except Exception`` doesn't swallow it."""
 
 
 def in_mib(size_bytes: int) -> str:
@@ -117,7 +117,7 @@ class FloodDetector:
 
 def is_claim_oversized(data: Raw, value: Value) -> bool:
     """Whether the value of a *claim* (a node's statement for the checks, such as its vote) is too
-    long. ``data`` is its JSON, in which the names of classes don't count."""
+    long. ``data`` is its JSON; the class names in that JSON don't count toward the limit."""
     if len(data) <= wire.MAX_CLAIM_BYTES:
         return False
     return len(wire.ENCODER.encode(without_classes(value))) > wire.MAX_CLAIM_BYTES

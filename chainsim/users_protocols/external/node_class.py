@@ -36,9 +36,12 @@ ATTRIBUTES: Final = ("fault_model", "resilience", "links", "progress_us", "signe
 
 
 class Declared:
-    """The descriptor ``Node.DECLARATION``, which gives a subclass's properties to the rest of
-    chainsim. It computes them on access, and not when the class is defined, because a user's base
-    class may still lack required attributes. Raises ``ConfigurationError``."""
+    """The descriptor behind ``Node.DECLARATION``, from which the rest of chainsim reads a
+    protocol's properties. Reading it raises ``ConfigurationError`` if the class is invalid.
+
+    The value is computed on access, and not when the class is defined, because a user's abstract
+    base class may lack required attributes.
+    """
 
     def __get__(self, _node: object, owner: type) -> Declaration | None:
         if "DECLARATION" in vars(owner):  # Node itself: help(Node) reads this, and must not fail
@@ -65,8 +68,9 @@ def greeting_of(node_class: Any) -> wire.Greeting:
 
 
 def allows_skipping(protocol: str) -> bool:
-    """Whether a run may skip idle time: the protocol is a ``Node`` class that sets ``skip_idle``,
-    and no subclass has overridden ``on_timer`` or ``on_message`` without setting it again."""
+    """Whether a run may fast-forward through idle time, which a ``Node`` class permits by setting
+    ``skip_idle``. That promise is about its ``on_timer`` and ``on_message``, so a subclass that
+    overrides one of them must set it again."""
     if not is_external(protocol) or command_of(protocol) is not None:
         return False
     node_class: Any = find_protocol(protocol)
@@ -74,7 +78,7 @@ def allows_skipping(protocol: str) -> bool:
         members = vars(owner)
         if "skip_idle" in members:
             return members["skip_idle"] is True
-        if "on_timer" in members or "on_message" in members:  # no base class can vouch for these
+        if "on_timer" in members or "on_message" in members:  # overridden without the promise
             break
     return False
 

@@ -2,7 +2,7 @@
 
 Calls such as ``send`` and ``store`` go to the node's ``Port``. It encodes each as an *effect* or
 *action*: the JSON that a protocol in a child process would write to its pipe (see ``wire.py``).
-The host collects the effects when the handler returns.
+The *host*, which runs all nodes, collects the effects when the handler returns.
 
 After a ``store``, the port requests a *sync* of the disk, and holds back later messages and
 decisions until that has finished. So a node doesn't announce what a crash could make it forget.
@@ -35,9 +35,9 @@ INDEX_FIELDS: Final = ("height", "index", "slot", "sequence")
 MAX_ACTIONS: Final = 100_000
 """More actions in one handler mean an endless loop, which would soon fill the memory."""
 RECENT_MESSAGES: Final = 64
-"""The number of messages whose analysis is kept, since nodes broadcast and resend them."""
+"""The number of encoded messages that are cached, since nodes broadcast and resend them."""
 RECENT_MESSAGE_BYTES: Final = 1 << 18
-"""Larger messages are not kept."""
+"""Larger messages are not cached."""
 _EFFECT: Final = msgspec.json.Decoder(wire.Effect)
 _SYNC: Final = wire.Sync()
 _SYNC_LINE: Final = wire.ENCODER.encode(_SYNC)
@@ -63,12 +63,12 @@ class Port:
         self._is_byzantine: Final = greeting.fault_model == "byzantine"
         self._fields: Final = Fields(codec, Layout(greeting.signers, boot.peers), boot.id)
         self._recent: Final[dict[bytes, wire.Send]] = {}
-        """Recent messages by their JSON, each with its default term, index and mutable fields."""
+        """The cache of encoded messages: JSON -> the result of ``_build_send``."""
         self._ready: list[Any] = []
         """The effects that the host can take."""
         self._held: Final[deque[list[Any]]] = deque()
         """For each running sync, the effects that wait for it."""
-        self._held_sizes: Final[deque[int]] = deque()
+        self._held_sizes: Final[deque[int]] = deque()  # the bytes of each list in ``_held``
         self._held_bytes = 0
         self.needs_sync = False
         """Whether the node has stored something since the last sync was requested."""
@@ -83,8 +83,8 @@ class Port:
         line = validated(effect)
         if type(effect) is not wire.Send:
             self.usage.add(effect)
-        # A panic reports the handler's exception. It counts as size 0, because that exception may
-        # be the very one for exceeding the size limit.
+        # A panic reports the handler's exception, and must get through even if that exception is
+        # about the size limit. So it counts as size 0.
         size_bytes = 0 if type(effect) is wire.Panic else len(line)
         self.enqueue(self.action_of(effect, line), size_bytes, wait)
 
@@ -94,7 +94,8 @@ class Port:
         return line
 
     def enqueue(self, action: Any, size_bytes: int, wait: bool) -> None:
-        """Queue a validated action as ready, or with ``wait`` behind the latest running sync."""
+        """Queue a validated action. With ``wait``, it is held until the latest sync has
+        finished."""
         self._unfinished_bytes += size_bytes
         if self._unfinished_bytes > limits.MAX_TOTAL_BYTES and size_bytes:
             limit = limits.in_mib(limits.MAX_TOTAL_BYTES)
@@ -156,13 +157,13 @@ class Port:
         document = self.codec.encode(message, "message")
         data = json_of(document, "message")
         if mutable is not None or len(data) > RECENT_MESSAGE_BYTES:
-            send = self._labelled(data, document, mutable)
+            send = self._build_send(data, document, mutable)
         elif data in self._recent:
             send = self._recent[data]
         else:
             if len(self._recent) == RECENT_MESSAGES:
                 self._recent.clear()
-            send = self._recent[data] = self._labelled(data, document, None)
+            send = self._recent[data] = self._build_send(data, document, None)
         return msgspec.structs.replace(
             send,
             term=send.term if term is None else term,
@@ -170,10 +171,10 @@ class Port:
             tokens=tokens,
         )
 
-    def _labelled(self, data: bytes, document: Any, mutable: Mutable | None) -> wire.Send:
-        """Build a ``Send`` without a receiver, with the kind, term and index that the message
-        shows, and the fields that a Byzantine sender may forge. ``document`` is ``data`` as a JSON
-        value."""
+    def _build_send(self, data: bytes, document: Any, mutable: Mutable | None) -> wire.Send:
+        """Build a ``Send`` without a receiver. ``data`` is the message's JSON text, and
+        ``document`` its parsed form. The kind, term and index, and the fields that a Byzantine
+        sender may forge, are read from the message."""
         term = number_in(document, TERM_FIELDS)
         index = number_in(document, INDEX_FIELDS) or 0
         fields = self._fields.of(document, mutable) if self._is_byzantine else None
@@ -269,8 +270,8 @@ def json_of(document: Any, place: str) -> bytes:
 
 
 def number_in(document: Any, names: tuple[str, ...]) -> int | None:
-    """Return the first integer under one of ``names`` in a message, or else in one of its direct
-    parts. It must be in the range of ``wire.Count``, from 0 to below 2**53."""
+    """Return the first integer field with one of these ``names``. It is looked for in the message
+    itself, and then one level down. It must fit ``wire.Count``, from 0 to below 2**53."""
     for holder in (document, *parts(document).values()):
         for name in names if type(holder) is dict else ():
             number = holder.get(name)

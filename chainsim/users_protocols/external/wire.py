@@ -6,8 +6,9 @@ runs all nodes, and an *instance* is one node from its boot to its crash.
 
 The nodes agree on the order of *tokens*, strings that stand for batches of client requests. A
 *sweep* is a search for failures under random faults, and a run's *digest* is the hash of its trace.
-The docstrings of the lines address the protocol's author: docs/reference/pipe-protocol.md is
-generated from them.
+
+The docstrings of the classes below address the protocol's author as "you", because
+docs/reference/pipe-protocol.md is generated from them.
 """
 
 from __future__ import annotations

@@ -1,18 +1,20 @@
 """The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step*
 (such as a delivery, a time-out or a restart) at a time.
 
-The kernel chooses nothing. A search for failures, a healthy network or a scenario's list of steps
-calls one method for each step, which returns False if that step is impossible now. So a search can
-only find failures that could really happen, and its steps replay exactly.
+The kernel chooses nothing. Its caller, such as a search for failures or the replay of a saved list
+of steps, calls one method for each step. The method returns False if that step is impossible now.
+So a search can only find failures that could really happen, and its steps replay exactly.
 
 A step includes its immediate consequences: the syncs of a disk that isn't slow, and an honest
 node's messages to itself. That keeps lists of steps short. With ``crash_after``, the node crashes
-after that many of its actions, so a crash can still fall between any two.
+after that many of its actions (sends, writes), so a crash can still fall between any two.
 
 A timer never expires early. It may expire late, as after a pause.
 
 A *token* is a string that stands for a batch of requests. A *process* is one copy of a validator; a
-Byzantine validator may have a second one, its *twin*. A *lie* is a forged message.
+Byzantine validator may have a second one, its *twin*. A *lie* is a forged message. The state is in
+the base class: ``taken`` lists the steps for a replay, ``journal`` (if kept) lists their details
+for a report, ``judge`` runs the checks, and ``is_spent`` says that the run has used up its budget.
 """
 
 from __future__ import annotations
@@ -107,8 +109,8 @@ class Kernel(Cluster):
     def restart(
         self, process: Process, torn: int = 0, amnesia: bool = False, crash_after: int | None = None
     ) -> bool:
-        """Crash a process if it runs, and boot it. ``torn`` unsynced writes survive, whereas
-        ``amnesia`` erases the whole disk, which only a Byzantine node may suffer."""
+        """Crash a process if it runs, and boot it. ``torn`` is the number of unsynced writes that
+        survive. ``amnesia`` erases the whole disk, which only a Byzantine node may suffer."""
         if amnesia and not process.is_byzantine:
             return False
         self.taken.append((steps.Reboot, self.now_us, process, (torn, amnesia), crash_after))

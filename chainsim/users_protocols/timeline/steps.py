@@ -31,7 +31,7 @@ from consensus.messages import Batch, Message, Reply, Request
 UNSENT: Final = "not sent"
 ALTERED: Final = "altered"
 NO_OP: Final = "no-op"
-# Groups of values of ``Item.what``. "begins" and "ends" are those of faults.
+# Groups of values of ``Item.what``. "begins" and "ends" mark the start and the end of a fault.
 OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
 LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
 CHANGES: Final = (*OUTAGES, *LEADERSHIP, "write", "replace", "decide", "snapshot", "synced")
@@ -88,7 +88,7 @@ class Item(Struct, omit_defaults=True):
 
     @property
     def shape(self) -> tuple[str, str]:
-        """A key that groups similar items: the type with the kind, name or text without numbers."""
+        """A key that is equal for items that differ only in numbers, such as two rounds' votes."""
         return self.what, self.kind or self.name or _NUMBER.sub("", self.text)
 
     @property
@@ -140,7 +140,8 @@ class Timeline(Struct):
 
 
 def in_python(line: wire.Line) -> wire.Line:
-    """Replace the encoded messages and records in a ``Node``'s line by their Python text."""
+    """Replace the JSON of the messages and records in a ``Node``'s line by Python source, such as
+    ``Vote(round=4)``, which its author recognises."""
     match line:
         case wire.Send() | wire.Receive() | wire.Write():
             return replace(line, data=_source(line.data))

@@ -5,7 +5,9 @@ From then until the transaction AUCTION_CLOSE, dealers reveal them. A bid that i
 void. A dealer's ``reference`` number links the two transactions of one bid.
 
 Each transaction has a class for its content and a function that executes it. The upper-case class
-attributes only tell reports how to describe and classify it; ``Body`` explains them.
+attributes don't affect the ledger, and only tell reports how to show the transaction. For example,
+``LINE`` is a template for its description, and the trait "ruling" lists it among a run's events.
+``Body`` and ``Trait`` explain them all.
 """
 
 from __future__ import annotations

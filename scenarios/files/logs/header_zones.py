@@ -28,14 +28,19 @@ from scenarios.support.short_lists import listed
 
 _UTC_OFFSET: Final = re.compile(r"(?:UTC|GMT) ?[+-][\d:]+", re.IGNORECASE)
 _ZONE_LIKE: Final = re.compile(r"\w+/[\w/]+|[+-]\d\d:?\d\d|(?<![A-Za-z])[A-Z]{2,5}(?![A-Za-z])")
+"""Matches what may be a zone: "Asia/Karachi", "+05:00", or an abbreviation such as "PKT"."""
 _CITY_LIKE: Final = re.compile(r"\(([A-Z][a-z]+(?: [A-Z][a-z]+)?)(?: time)?\)")
+"""Matches a capitalised name in brackets: "(London)" or "(New York time)"."""
 _DASH: Final = re.compile("[\u2010-\u2014\u2212]")
 """Matches the characters that word processors put in place of a minus sign."""
 
 
 def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzinfo | None:
-    """Return the zone that the header of the column ``key`` names beyond doubt, or None. ``market``
-    is the scenario's own zone, whose abbreviations in ``year`` count as unambiguous."""
+    """Return the zone that the header of the column ``key`` names beyond doubt, or None.
+
+    ``market`` is the scenario's own zone. An abbreviation such as "IST" has several meanings, and
+    so is accepted only if the market's zone uses it in ``year``.
+    """
     header = _DASH.sub("-", table.headers.get(key, ""))
     if market and (offset := _UTC_OFFSET.search(header)):
         return zone_of(offset[0])
@@ -82,7 +87,8 @@ def _meanings(name: str, header: str, year: int) -> list[str]:
         return [name]
     regions = list(filter(None, map(zone_of, zones_called(name, year))))
     if not regions and f"({name})" in header:
-        # Local names such as MESZ are slow to load, and some, such as AT, are ordinary words.
+        # It may be a local name such as MESZ. Those are slow to load, and some, such as AT, are
+        # ordinary words. So search them only for a word that stands alone in brackets.
         regions = principal_zones()
     zones = (abbreviated(name, region, year) for region in regions)
     return list(dict.fromkeys(str(zone) for zone in zones if zone))

@@ -1,8 +1,10 @@
 """Describes each fault of a run and its period, for the summary's timeline and the charts.
 
-A ``FaultLine`` records one active period of a fault. Its *deed* is the phrase for what it did, such
-as "Manila and Cebu were down". ``Deeds`` counts the acts of one Byzantine validator, so that the
-phrase can say what the validator really did, which may be less than the scenario told it to do.
+Each fault gets a phrase, called its *deed*, such as "Manila and Cebu were down". The input is a
+``FaultLine`` (``line`` below): the record of one period in which one fault was active.
+
+A Byzantine validator may do less than the scenario told it to do, so its phrase is based on what
+happened. ``line.deeds`` counts each validator's actual acts, such as the messages it withheld.
 """
 
 from __future__ import annotations
@@ -63,7 +65,9 @@ def by_deed(
     scenario: Scenario | None,
     targets: Callable[[FaultLine], tuple[str, ...]] = lambda _: (),
 ) -> dict[tuple[tuple[str, ...], str], list[FaultLine]]:
-    """Groups the periods of the faults that had an effect, by ``(targets(period), phrase)``."""
+    """Groups the periods of the faults that had an effect, so that each group can share a row of
+    the timeline. The key is ``(targets(period), phrase)``; ``targets`` selects the nodes to
+    show."""
     grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
     for line in drawn_faults(summary):
         deed = deed_of(line, names, scenario) + line.at_standbys
@@ -100,7 +104,7 @@ def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
 
 
 def _merge_simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
-    """Merge the faults of one kind that begin and end together."""
+    """Merges the faults of one kind that begin and end together."""
     groups: dict[object, list[FaultLine]] = {}
     for line in lines:
         key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
@@ -124,9 +128,11 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
 
 
 def as_done(line: FaultLine) -> Iterator[FaultLine]:
-    """Splits a Byzantine fault by what its validators really did. Yields one line for each
-    behaviour that describes some of them, lasting from their first act to their last. Other faults
-    are yielded unchanged."""
+    """Yields a fault as it really happened. Only Byzantine faults are changed.
+
+    The validators are grouped by what they did, and each group gets a ``FaultLine`` that lasts from
+    its first act to its last. Validators that did nothing are left out.
+    """
     if not line.deeds:
         yield line
         return
@@ -148,6 +154,8 @@ def as_done(line: FaultLine) -> Iterator[FaultLine]:
 def _shown_behaviour(behaviour: str, deeds: Deeds) -> str:
     """Returns the behaviour whose phrase best says what a validator did. Usually that is the
     ``behaviour`` that the scenario gave it."""
+    # `attacked` says that it made the attack for which its behaviour is named. Otherwise it may
+    # still have ignored requests, or altered or withheld messages.
     if not deeds.attacked and "ignored" in deeds.counts:
         return Veto.NAME
     if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
@@ -175,24 +183,24 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
 
 def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> str:
     """Returns the phrase for a fault. With the ``scenario``, it includes the fault's settings."""
-    # Runs stored by releases up to 0.9.0 have no ``deeds``, only a total of altered messages. A
-    # total shows neither conflicting votes, nor which of several separate validators acted.
+    # Runs stored by releases up to 0.9.0 have no ``deeds``, only a total of altered messages. That
+    # total doesn't show which validator acted or whether votes conflicted, and the phrase says so.
     traits = traits_of(line.behaviour)
     is_group = len(line.nodes) > 1 and bool(line.behaviour) and not traits.SHARES_KEYS
     only_votes = set(traits.ATTACKS_WITH) == {Vote}
     if not line.deeds and (is_group or only_votes):
         template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
         return names.fault(line, template, with_leader=True)
-    # A behaviour that aims at a fork or a false result censors only as a means, and so keeps its
-    # usual phrase.
+    # Some behaviours censor requests only to prepare a fork or a false result. Those are described
+    # by their real aim further below, not as censorship.
     if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)
         victims = names.of(entry.party for entry in line.censored)
         # The sender of a membership change is not its subject.
         is_membership = all(entry.type == "VALIDATOR_UPDATE" for entry in line.censored)
-        link = "sent by" if is_membership else "of"
-        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {link} {victims}"
+        word = "sent by" if is_membership else "of"
+        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {word} {victims}"
     template = _PROPOSALS.get(line.kind, "")
     if is_users(line.behaviour):  # an attack that the user wrote
         return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
@@ -236,7 +244,8 @@ def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -
     words.append("messages")
     if isinstance(fault, Mangle) and fault.sequence is not None:
         words.append(f"about decision {fault.sequence}")
-    # "All" is true only if the phrase names every limit of the fault.
+    # Say "all messages" only if the fault blocks every message that the phrase describes. If it has
+    # a filter that the phrase leaves out, say "some messages".
     is_all = isinstance(fault, Mangle) and (fault.drop or fault.hold) and fault.is_outage()
     is_all = is_all or (isinstance(fault, Link) and fault.loss == PPM)
     for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):

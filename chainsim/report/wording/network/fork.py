@@ -1,8 +1,9 @@
 """Describes a fork of the chain, for the top of a run's summary and report.
 
 The text says which validators hold each *branch* (one of the conflicting chains), which are proven
-guilty, and which balances differ between the branches. In all functions, ``name`` turns an id into
-a display name, and ``cheats`` are the validators with signed proof of any misbehaviour.
+guilty, and which balances differ between the branches. ``fork.culprits`` are the validators whose
+signed votes prove that they caused the fork. The argument ``cheats`` has those with signed proof of
+any misbehaviour, and ``name`` turns an id into a display name.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _WITHOUT_CULPRITS: Final = {
     "no-forensics": "this protocol has no forensics, so no validator can be proven guilty",
     "diverged": "a software bug explains the difference, so no validator is guilty of it",
 }
-"""The reason why no culprit is named, for each value of ``Fork.inquiry``."""
+"""The reason why no culprit is named, for each result of the search for them (``Fork.inquiry``)."""
 _CONTRASTS: Final = {"order": "order of transactions", "time": "timestamp"}
 """Readable names for the ways in which two versions of a block can differ."""
 
@@ -123,7 +124,8 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
         yield NOT_GUILTY
     else:
         yield _WITHOUT_CULPRITS[fork.inquiry]
-    if not set(fork.culprits).issubset(fork.not_compared):  # a culprit counts as honest
+    # Byzantine validators are ``not_compared``. Any other culprit is honest, and signed by mistake.
+    if not set(fork.culprits).issubset(fork.not_compared):
         yield "a proof shows no intent: a restart can make a validator forget its votes"
     if others := [id_ for id_ in cheats if id_ not in fork.culprits]:
         yield f"other signed messages prove that {few_names(others, name)} cheated"

@@ -3,8 +3,9 @@
 An *alarm* is a clause that the reader must see before any figure: a violated property, an early end
 of the run, or a run that proves nothing. A failure is reported even if the scenario expects it.
 
-A split of the ledger is *repaired* if the honest validators later agree again; the failed check
-then has a ``repair`` text.
+A failed ``agreement`` check means that honest validators decided different blocks. If they later
+agree again, the split is *repaired*, and the check has a ``repair`` text. It is a *fork* if it
+lasts, or if the repair undid the block that was decided first.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ BROKEN: Final = {
 DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_ownership)
 """The checks whose failure makes it uncertain who owns what."""
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
-"""The checks of money that can fail although all holdings add up."""
+"""The checks of money that test a formal rule: they can fail although all holdings add up."""
 
 UNEXECUTED_CONFLICT: Final = (
     "honest validators decided conflicting blocks, but their ledgers show no second branch"
@@ -83,15 +84,17 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
 
 
 def violations(summary: RunSummary) -> list[str]:
-    """Describes the most severe failed check of each kind; the others usually follow from it. Money
-    checks are omitted after a fork, because they then compare different branches."""
+    """Describes the most severe failed check of each kind (safety, money, liveness); the others
+    usually follow from it. After a fork, money checks are omitted, because they would compare the
+    balances of different branches."""
     failed = {check.name: check for check in _failures(summary)}
     if _has_forked(summary):
-        # The separate text on a recorded fork covers the checks of safety.
+        # If the summary has a record of the fork, a separate text describes the safety failures.
         omitted = ("money", "safety") if summary.fork else ("money",)
         failed = {name: check for name, check in failed.items() if check.kind not in omitted}
     never_ran = "durability" in failed and failed["durability"].categories == (NEVER_EXECUTED,)
-    if never_ran or has_only_false_receipts(summary):  # the ledger can't lose what it never held
+    # Don't say that the ledger lost a transaction if it never really had that transaction.
+    if never_ran or has_only_false_receipts(summary):
         failed.pop("durability", None)
     by_kind: dict[str, str] = {}
     if summary.fork is None and "agreement" in failed and _has_forked(summary):
@@ -106,7 +109,7 @@ def violations(summary: RunSummary) -> list[str]:
         elif kind != "coverage":
             by_kind.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
     if "client-history" in failed and not _has_forked(summary):
-        # Without a fork, the clients' view comes first: it may explain a graver failed check.
+        # Put the failure that clients saw first, because it may explain a graver one.
         by_kind = {"users": BROKEN["client-history"], **by_kind}
     return list(dict.fromkeys(by_kind.values()))
 
@@ -116,7 +119,8 @@ def _failures(summary: RunSummary) -> list[CheckLine]:
     failed = [check for check in summary.checks if not check.ok]
     if any(check.repair for check in failed):
         failed = [check for check in failed if check.name not in ("agreement", "equal-state-roots")]
-        # Without a fork, a transaction lost with a replaced block is in the block that lasted.
+        # If there is no fork, a transaction that vanished with a replaced block is not really lost:
+        # the surviving block has it.
         if not _has_forked(summary):
             failed = [check for check in failed if check.categories != ("replaced",)]
     return failed
@@ -136,7 +140,8 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
     """Whether forged replies to clients explain all safety failures, so the ledger is intact."""
     checks = [check for check in summary.checks if check.kind in ("safety", "money")]
     failed = {check.name for check in checks if not check.ok}
-    # With any other hostile fault, such as a lost disk, a true receipt may have been undone.
+    # Every Byzantine fault must be of a kind that only lies to clients. With any other, such as a
+    # wiped disk, the receipt may have been genuine and the ledger may really have lost it.
     behaviours = {fault.behaviour for fault in summary.effective_faults if fault.hostile}
     return (
         bool(behaviours)
@@ -150,7 +155,7 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
     """Returns the phrase for the most severe liveness failure among the ``failed`` checks."""
     categories = {category for check in failed for category in check.categories}
     if "livelock" in categories and not (summary.view_changes or summary.view_changes_attempted):
-        # Rounds have passed, but nothing shows that the protocol has leaders.
+        # "Livelock" speaks of changing leaders, but this protocol has shown no sign of having any.
         categories = categories - {"livelock"} | {"deadlock"}
     censored = (entry for fault in summary.faults for entry in fault.censored or ())
     is_kept_out = any(entry.unexecuted for entry in censored)
@@ -170,7 +175,8 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
 
 
 def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
-    """Says whether the scenario expects a failure, and counts the unexpected steps."""
+    """Yields a clause if the scenario expects or permits the failure, and clauses on the scenario's
+    actions that did not end as expected."""
     if outcome.violated and outcome.tone != "bad":
         yield (
             "the scenario permits this outcome, but it is a failure"

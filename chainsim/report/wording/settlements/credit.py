@@ -1,6 +1,7 @@
 """Describes the banks' use of intraday credit, for the terminal and the HTML report.
 
-Each bank draws on its own credit *line*. Credit that is not repaid on its day stays *overnight*.
+Each bank can borrow up to its own limit, its credit *line*. Credit that is not repaid on the same
+day stays *overnight*. ``money`` is the part of a run's summary with the settlement figures.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ def overnight(money: Settlements) -> str:
 
 
 def overnight_explained(money: Settlements) -> str:
-    """Returns the phrase of ``overnight`` with the reason, which need not be a fault."""
+    """Returns the phrase of ``overnight`` with the reason why the credit was not repaid. If the run
+    without faults also has overnight credit, that amount is added in brackets."""
     text = overnight(money)
     if not text:
         return ""
@@ -37,8 +39,8 @@ def overnight_explained(money: Settlements) -> str:
         text += " for lack of cash"
     elif had_cash:
         text += f": the cash was there, but {unbooked}"
-    anyway = _without_faults(money)
-    return f"{text} (without faults: {anyway})" if anyway else text
+    baseline = _without_faults(money)
+    return f"{text} (without faults: {baseline})" if baseline else text
 
 
 def _without_faults(money: Settlements) -> str:
@@ -65,18 +67,18 @@ def totals(money: Settlements) -> Iterator[str]:
 
 
 def caveats(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
-    """Yield the reasons why the totals may look better than the banks' position is. ``name`` gives
-    a party's display name."""
+    """Yields warnings about facts that the totals hide, such as banks that were unable to borrow.
+    ``name`` gives a party's display name."""
     lent = money.credit or ()
     if missed := sorted({bank for credit in lent for bank in credit.missed_draws}):
         banks = listed(first_few(map(name, missed)))
         yield f"{banks} could not draw, so the need for credit may be understated"
     if money.short_borrowers:
-        # The unused total is no reserve, because a bank can't use another's line.
+        # The totals may show unused credit, but a bank can't use another bank's line.
         banks = listed(first_few(map(name, money.short_borrowers)))
         yield f"each bank has its own line, and payments of {banks} still lacked cash"
     if any(credit.is_open for credit in lent):
         yield "the last day has not ended, so its overnight credit is unknown"
-    elif not overnight(money) and (anyway := _without_faults(money)):
+    elif not overnight(money) and (baseline := _without_faults(money)):
         # A fault can make a bank miss a purchase, and so spare it the debt for that purchase.
-        yield f"without the faults, {anyway} would have stayed overnight"
+        yield f"without the faults, {baseline} would have stayed overnight"

@@ -2,7 +2,7 @@
 
 A ``Setback`` is a group of such settlements with the same result and reason. The reason is an
 authority's order (such as a freeze), a refusal by the ledger (a code that begins with ``E_``), or
-another *ground* from the table below.
+another *ground*, which is a key of ``GROUNDS``. A *step* is an action that the scenario plans.
 """
 
 from __future__ import annotations
@@ -51,15 +51,16 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     if setback.limit:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
     elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
-        # The payer must be the frozen party, because a frozen holder is still paid (in frozen
-        # cash).
+        # Freezing a holder doesn't stop a coupon or redemption, which then arrives as frozen cash.
+        # So the frozen party must be the payer.
         why = f"the issuer, {payers}, was frozen"
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
     elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
         why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
     has_settled = setback.result in ("late", "later", "delayed")
-    if has_settled and setback.code == E_NOT_DUE:  # an early attempt doesn't explain a delay
+    # A refusal for being too early doesn't explain why a settlement was late.
+    if has_settled and setback.code == E_NOT_DUE:
         return ""
     return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
 

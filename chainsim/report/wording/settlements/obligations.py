@@ -33,8 +33,8 @@ MAX_NAMED: Final = 3
 
 _ISSUERS: Final = ("coupon", "redemption")
 """The kinds of obligation that an issuer owes; they are listed from their payment day on."""
-_REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
-"""The kinds of obligation that are named only by their kind and series."""
+_KINDS_WITHOUT_ID: Final = ("transfer", "mint", "burn", "seizure")
+"""The kinds of obligation that are named only by their kind and series (the security)."""
 
 LIMITS: Final[dict[Limit, str]] = {
     "programme": "the programme's cap",
@@ -52,25 +52,27 @@ def money(
     *,
     is_exact: bool = True,
 ) -> str:
-    """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
-    minor, shown = (part or item).amount, amount if is_exact else spoken
+    """Format an obligation's amount with its currency: ``1,000.00 PKR``. With ``part``, format only
+    that delayed part of a total. Without ``is_exact``, large amounts are rounded."""
+    minor = (part or item).amount
+    show = amount if is_exact else spoken
     if not item.currency:  # securities or a commodity, free of payment
-        return item.series if part else shown(item.quantity, "", item.unit, owed.decimals)
+        return item.series if part else show(item.quantity, "", item.unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
-    return shown(minor, item.currency, decimals=owed.decimals)
+    return show(minor, item.currency, decimals=owed.decimals)
 
 
 def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = True) -> list[str]:
     """Format an obligation's gross amount, any tax and net amount, and what it pays for."""
     words = [money(owed, item, is_exact=is_exact)]
-    shown = partial(amount if is_exact else spoken, decimals=owed.decimals)
+    show = partial(amount if is_exact else spoken, decimals=owed.decimals)
     if item.tax and item.net is not None:
-        words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
+        words += [f"tax {show(item.tax, item.currency)}", f"net {show(item.net, item.currency)}"]
     if item.unit in COMMODITY_UNITS and item.currency:
-        words.append(f"for {shown(item.quantity, '', item.unit)}")
+        words.append(f"for {show(item.quantity, '', item.unit)}")
     elif is_exchange(item):
-        words.append(f"for {shown(item.quantity, item.unit)}")
+        words.append(f"for {show(item.quantity, item.unit)}")
     return words
 
 
@@ -92,7 +94,7 @@ def subject(item: Obligation | Total) -> str:
         return f"unsold face value of auction {item.reference}"
     if isinstance(item, Total) and is_exchange(item):
         return f"{plural(item.count, 'exchange')} of {item.series} for {item.currency}"
-    if item.kind in _REQUESTED:
+    if item.kind in _KINDS_WITHOUT_ID:
         name = plural(item.count, item.kind) if isinstance(item, Total) else item.kind
         return f"{name} of {item.series}" if item.series else name
     if isinstance(item, Total):
@@ -103,16 +105,22 @@ def subject(item: Obligation | Total) -> str:
 def hours(minutes: int) -> str:
     """A delay in business time: ``45 min``, ``27 h 6 min``."""
     whole, rest = divmod(minutes, 60)
-    return f"{whole:,} h" + f" {rest} min" * bool(rest) if whole else f"{rest} min"
+    if not whole:
+        return f"{rest} min"
+    return f"{whole:,} h {rest} min" if rest else f"{whole:,} h"
 
 
 def result(item: Obligation | Total, day_us: int = 0) -> str:
-    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``. If
-    ``day_us`` is 24 hours, a single obligation's delay of about a minute is given in seconds."""
+    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``.
+
+    ``day_us`` is the simulated length of a business day. Unless days are compressed, a delay of
+    about a minute is given in seconds.
+    """
     delay = hours(item.late_minutes)
     if isinstance(item, Obligation) and day_us == CLOCK_DAY_US and item.late_minutes == 1:
         delay = seconds(item.late_us)
-    # An issuer's unpaid obligations in one total fell due together, so "up to" would be wrong.
+    # A total's delay is its longest, hence "up to". But the unpaid coupons or redemptions in one
+    # total all fell due together, and so have the same delay.
     is_uniform = item.outcome == "unpaid" and item.kind in _ISSUERS
     if isinstance(item, Total) and item.count > 1 and not is_uniform:
         delay = f"up to {delay}"
@@ -135,17 +143,20 @@ def attribution(row: Obligation) -> str:
     """Says whether the faults caused an obligation's outcome; empty unless the run was compared
     with one without faults."""
     other = row.baseline  # the same obligation in the run without faults
+    # The faults are not to blame if that run has the same problem. If the loss is larger with the
+    # faults, that is true only "in part".
     if other and other.shares(row.outcome) and not other.is_offset(row.outcome):
         if other.is_shared:
             is_larger = bool(other.harm)
         else:  # older summaries have only the two amounts to compare
             is_larger = (row.amount or 0) > (other.value or 0) > 0
-        return f"{'in part ' * is_larger}also without the faults"
+        return "in part also without the faults" if is_larger else "also without the faults"
     return f"cause: {cause(other.cause)}" if other and other.cause else ""
 
 
 def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
-    """Yields a sentence for each of the most delayed groups of obligations settled on their day."""
+    """Yields a sentence for each of the totals with the longest delays. *Delayed* obligations
+    settled later than planned, but still on their due day."""
     groups = [(total, total.delayed) for total in owed.totals if total.delayed]
     for total, delayed in sorted(groups, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
         is_counted = total.kind not in _ISSUERS  # ``subject`` then has the count: "3 trades"
@@ -159,7 +170,8 @@ def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
 
 
 def time_scale(day_us: int) -> str:
-    """A note on compressed business days; empty if a day lasts 24 hours."""
+    """Returns a note that says how long a business day lasts in the simulation, if the scenario
+    compresses days to less than 24 hours; otherwise empty."""
     if day_us == CLOCK_DAY_US:
         return ""
     return f"a business day lasts {seconds(day_us)} (calendar.day), which delays count as 24 h"

@@ -1,6 +1,7 @@
 """Collects a run's ``Story``: the facts from which the first sentences of its summary are written.
 
-``opening.py`` and ``cost.py`` choose and write those sentences.
+``opening.py`` and ``cost.py`` choose and write those sentences. For example, from the run's outages
+and its failed settlements they tell that the network was down and which payments failed.
 """
 
 from __future__ import annotations
@@ -29,25 +30,26 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
 
     outcome: Outcome
     alarms: tuple[str, ...]
-    """The broken rules, and an early end of the run."""
+    """Clauses on the failed checks, and on an early end of the run."""
     is_cut_short: bool
     """Whether the run was interrupted or the simulator failed, so that more could still settle."""
     money: Settlements
-    """The totals of settlements and the groups of failed or late ones, without single entries."""
+    """The totals of settlements, and the groups of failed or late ones; no individual payments."""
     holdings: str
-    """The state of the holdings if a safety rule was broken; otherwise empty."""
+    """A clause such as "ownership is uncertain", if a safety check failed; otherwise empty."""
     late_bidders: tuple[str, ...]
     """The parties whose bids came too late for an auction."""
     recovery: Recovery
     """The outages of the run."""
     order_fates: tuple[OrderFate, ...]
-    """For each of ``money.escapes``, what became of the authority's order that value escaped."""
+    """An *escape* is value that moved because a fault delayed an authority's order, such as a
+    freeze. For each of ``money.escapes``, this says what became of that order."""
     fork: ForkAccount | None
     """The texts on the run's fork, if it has one."""
     verb_business: tuple[VerbBusiness, ...]
-    """The settlements that only a scenario's verbs (actions such as ``pay``) asked for."""
+    """The settlements that exist only because of a scripted action (a *verb*, such as ``pay``)."""
     cause_of_steps: str
-    """A clause on the absent party that caused all failed steps; empty if there is none."""
+    """If one party's outage made all the failed scripted actions fail, a clause that says so."""
     stranded: tuple[str, ...]
     """Clauses on the holdings that are left at custodians without a licence."""
 
@@ -81,12 +83,13 @@ def story_of(summary: RunSummary, names: Names) -> Story:
 
 
 def _named_money(summary: RunSummary, names: Names) -> Settlements:
-    """Returns the run's settlements with names for ids, and without the lists that no sentence
-    uses."""
+    """Returns the run's settlements with display names in place of ids. The long lists that no
+    sentence uses are emptied, to keep the story small."""
     money = summary.money
     if money.setbacks is msgspec.UNSET and money.count("late_anyway"):
-        # An older release's extension of the day can't be blamed on the faults: it includes
-        # settlements that are late without them too.
+        # This summary is from an older release. Its ``extension`` (how much longer the business day
+        # would have had to be) also counts settlements that are late without the faults, so drop
+        # it.
         money = replace(money, extension=msgspec.UNSET)
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     escapes = []
@@ -106,7 +109,7 @@ def _named_money(summary: RunSummary, names: Names) -> Settlements:
 
 
 def fork_account(summary: RunSummary, names: Names) -> ForkAccount | None:
-    """The account of a run's fork; None if it has none."""
+    """Returns the texts that describe a run's fork; None if it has none."""
     if not summary.fork:
         return None
     cheats = summary.highlights.culprits if summary.highlights else ()

@@ -1,11 +1,15 @@
 """Chooses the sentences with which a run's short summary opens.
 
-The first is on the worst *concern* (a reason to warn, such as failed settlements). The second is on
-another kind of loss, or else on the network's service. There are more than two only to report all
-violations and defaults, or both a vault's shortfall and an outage. No sentence names a fault,
-because the timeline below them has a row for each.
+The opening normally has two sentences, such as "Two payments failed. At 10:00, service stopped for
+5 min." The first is on the worst *concern* (a reason to warn the reader). The second is on another
+kind of loss, or else on the network's service. No sentence names a fault, because the timeline
+below them has a row for each.
 
-The ``Story`` has the facts of the run, and a ``Phrase`` is a clause with its topic.
+It is longer only to report all *alarms* (failed checks, or an early end) and payment defaults, or
+to report both an outage and a *shortfall* (a vault holds less than its tokens represent).
+
+The ``Story`` has the facts of the run. A ``Phrase`` is a clause with its topic, and with the
+*setbacks* (groups of failed or late settlements) that it explains. An empty phrase is dropped.
 """
 
 from __future__ import annotations
@@ -39,13 +43,15 @@ _FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
 
 
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
-    """Returns the opening's clauses. Their topics tell later rows what they need not repeat."""
+    """Returns the opening's clauses, in order. The rest of the summary looks at their topics, so
+    that it doesn't repeat them."""
     # Alarms and defaults are always reported in full. The other phrases share the remaining room.
     required = [Phrase("default", clause) for clause in cost.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
         required[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.is_in_doubt:
         return required
+    # List the optional phrases by importance; the list is cut to size at the end.
     losses = _losses(summary, story)
     candidates = [*losses, *_other_concerns(summary, story, names)]
     phrases = losses or candidates[:1]
@@ -53,22 +59,23 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     if losses and all(loss.topic != "failed" for loss in losses):
         phrases += (phrase for phrase in candidates if phrase.topic == "blocked")
     if stranded := _stranded(summary, story, names):
-        # A lasting loss of access follows a failure, but comes before any mere warning.
+        # Stranded holdings rank below any failure, and replace the mere warnings.
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
     down_us = sum(outage.length_us for outage in interruptions(summary))
-    told = phrases[0].setbacks if phrases else ()
-    has_cause = bool(told) and all(setback.cause for setback in told)
+    reported = phrases[0].setbacks if phrases else ()
+    has_cause = bool(reported) and all(setback.cause for setback in reported)
     if not (story.money.is_compared or has_cause) and absent_us > down_us:
-        # The loss has no known cause, and readers will take the next sentence for it. So the
-        # parties without service come first, since they were away for longer than the network.
+        # The loss has no known cause, so readers will assume that the next sentence gives it. Some
+        # parties were without service for longer than the network was down, so mention them next.
         phrases += (phrase for phrase in candidates[1:] if phrase.topic == "unserved")
     if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
         is_outage_first = has_long_outage and phrases and phrases[0].topic == "unserved"
         phrases.insert(0 if is_outage_first else len(phrases), _service(summary, story))
     if summary.changes and (races := summary.changes.races):
-        # In a race, the faults changed which buyer got the last room under a limit. That explains
-        # the changed balances, and the failures too if only the races' losers have failed.
+        # A *race* is a competition of buyers for the last units that a holder limit allows. If a
+        # fault changed the winner, one phrase on that replaces the phrase on changed balances. It
+        # also replaces that on failures, unless there are more failures than lost races.
         failures = sum(setback.count for setback in cost.breaches(story, "failed"))
         explained = ("changed", "failed") if failures <= len(races) else ("changed",)
         phrases = [phrase for phrase in phrases if phrase.topic not in explained]
@@ -87,13 +94,14 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
 
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
-    """Returns a phrase for each kind of loss: value that escaped an order, failed, or was late.
+    """Returns a phrase for each kind of loss: value that escaped an authority's order (such as a
+    freeze that a fault delayed), settlements that failed, and settlements that were late.
 
-    What the faults may have caused comes before what happens anyway (without faults too), and money
-    comes before commodities.
+    Losses that the faults may have caused come before those that happen *anyway*, that is, also in
+    the run without faults. Within each group, money comes before commodities.
     """
     money = story.money
-    losses: list[tuple[bool, bool, Phrase]] = []
+    losses: list[tuple[bool, bool, Phrase]] = []  # (is_anyway, is_commodity, phrase)
 
     def add(phrase: Phrase, parts: Sequence[Escape | Setback]) -> None:
         is_anyway = all(isinstance(part, Setback) and part.origin == "anyway" for part in parts)
@@ -121,8 +129,8 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         add(phrase, late)
     losses.sort(key=lambda loss: loss[:2])
     if summary.effective_faults:
-        # Drop the losses that happen anyway, which would displace the faults' effects. They are
-        # sorted last. One stays if there is no other loss.
+        # Drop the losses that happen anyway, so that they don't crowd out the effects of the
+        # faults. They are at the end of the list. Keep one if there is no other loss.
         del losses[max(1, sum(not is_anyway for is_anyway, _, _ in losses)) :]
     return [phrase for _, _, phrase in losses]
 
@@ -140,8 +148,8 @@ def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
 
 
 def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
-    """Names the holdings that the faults left at a custodian without a licence. If the run was not
-    compared with one without faults, any such holdings count."""
+    """Names the holdings that are *stranded* at a custodian that has lost its licence. Only those
+    due to the faults are named, unless there is no run without faults to compare with."""
     clause = stranded_by_faults(summary, names)
     if summary.effective_faults and not story.money.is_compared:
         clause = next(iter(story.stranded), "")
@@ -150,9 +158,9 @@ def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
 
 def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator[Phrase]:
     """Yields the phrases that can open the summary if there is no loss, the worst first."""
-    if summary.money.blocked and not summary.ok:  # that explains the failed steps
+    if summary.money.blocked and not summary.ok:  # blocked payments explain the failed actions
         yield Phrase("blocked", wording.blocked(summary.money))
-    if "open" in story.outcome.concerns:  # before the clause on steps, which has no amount
+    if "open" in story.outcome.concerns:  # this has an amount, so it beats the next clause
         yield Phrase("open", wording.still_open(summary.money))
     for clause in step_clauses(summary, names):
         yield Phrase("unmet", clause)
@@ -177,8 +185,8 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
 
 
 def _because_of_move(summary: RunSummary, names: Names) -> str:
-    """Returns ", because …" if one investor's change of custodian caused all changed balances. Such
-    a move is no fault, so the timeline doesn't show it."""
+    """Returns ", because …" if all changed balances are due to one investor's move to another
+    custodian. The timeline shows only faults, so the reader would not otherwise learn of it."""
     balances = summary.changes.balances if summary.changes else ()
     causes = [cause for balance in balances for cause in balance.causes]
     if len({cause.family for cause in causes}) != 1 or not causes[0].move:
@@ -187,7 +195,7 @@ def _because_of_move(summary: RunSummary, names: Names) -> str:
 
 
 def warnings(summary: RunSummary) -> list[Phrase]:
-    """A phrase for each concern that the rows of settlements don't show, the worst first."""
+    """Returns a phrase for each concern other than failed and late settlements, the worst first."""
     money, topics = summary.money, outcome_of(summary).concerns
     changed = wording.changed(summary.changes, with_party=False) if summary.changes else ""
     of_money = (
@@ -236,8 +244,8 @@ def _service(summary: RunSummary, story: Story) -> Phrase:
 
 
 def _all_is_well(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
-    """Says that everything settled, if that is known. Otherwise a run without faults that
-    ``is_calm`` (it has no alarm or concern) only says that it had no faults."""
+    """Says that everything settled, if that is known. Failing that, it says "no faults were
+    injected" if that is true and the run ``is_calm`` (it has no alarm or concern)."""
     money = summary.money
     is_complete = money.totals and money.count("on_time") == money.count("due")
     if is_complete and money.source == "plan" and not summary.transactions.open:

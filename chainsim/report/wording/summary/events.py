@@ -50,11 +50,12 @@ class EventRow(NamedTuple):
 def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
     """Returns a row for each event, earliest first. Events of unknown time come before all."""
     highlights = summary.highlights or Highlights()
-    events = [*_permissions(summary, names)]
+    events = [*_licence_and_membership_events(summary, names)]
     events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
     events += (_act_event(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
         events.append((NEVER_US, "new holidays", f"moved {listed(moved)} to another business day"))
+    # Holdings are stranded if their custodian is an exchange whose licence is not in force.
     for firm in highlights.custody or ():
         what = holdings(firm.holdings, summary) if firm.is_stranded else "nothing"
         events.append((NEVER_US, "custody", f"{what} stranded at {names.party(firm.custodian)}"))
@@ -75,7 +76,7 @@ def _when(at_us: int | None, summary: RunSummary) -> str:
     return clock.at(at_us) if clock.is_real and not is_one_day else clock.time(at_us)
 
 
-def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
+def _licence_and_membership_events(summary: RunSummary, names: Names) -> Iterator[_Timed]:
     """Yields the changes of licences, of the validator set and of validators' keys."""
     highlights = summary.highlights or Highlights()
     for change in highlights.licence_changes or ():
@@ -84,12 +85,12 @@ def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
         for state, firms in highlights.licences.items():
             template = licence_template(LicenceChange(0, "", "", state))
             yield None, "licence", template.format(names.of(firms))
-    for seats in highlights.reconfigurations:
-        if seats.joined or seats.left:
-            quorum = f"quorum {seats.quorum} of {seats.size}"
-            yield seats.at_us, "membership", f"{seats_clause(seats, names.of)}: {quorum}"
-        if seats.rekeyed:
-            yield seats.at_us, "membership", f"{names.of(seats.rekeyed)} changed keys"
+    for epoch in highlights.reconfigurations:
+        if epoch.joined or epoch.left:
+            quorum = f"quorum {epoch.quorum} of {epoch.size}"
+            yield epoch.at_us, "membership", f"{seats_clause(epoch, names.of)}: {quorum}"
+        if epoch.rekeyed:
+            yield epoch.at_us, "membership", f"{names.of(epoch.rekeyed)} changed keys"
     for node, at_us in highlights.withdrawn_admissions or ():
         yield at_us, "membership", f"the admission of {names.of([node])} was withdrawn"
     licence_changes = highlights.licence_changes or ()
@@ -100,7 +101,8 @@ def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
 
 
 def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
-    """Describes a change of the validator set that Byzantine validators opposed, or had to sign."""
+    """Describes a vote to change the validator set, in which Byzantine validators refused to sign
+    or their signatures were needed."""
     result = {OK: "accepted", "": "in no block"}.get(vote.code, f"refused ({vote.code})")
     signatures = f"{plural(vote.honest_signatures, 'honest signature')} and {vote.needed} required"
     parts = [f"{_CHANGES[vote.change]} {names.of([vote.validator])}: {result}, with {signatures}"]
@@ -114,7 +116,8 @@ def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
 
 
 def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
-    """Describes an ``Act``: one or several like rulings, moves, refusals or lapsed allotments."""
+    """Describes an ``Act``, which is a group of similar transactions: rulings, moves, refused
+    requests, or *lapses* (cancellations of the bonds that were allotted to a buyer)."""
     parties = [names.party(act.subject)]
     if act.custodian:
         parties = [f"{parties[0]} to {names.party(act.custodian)}".lstrip()]

@@ -29,7 +29,7 @@ class Topic(Enum):
     WARNING = auto()
     NOTE = auto()
     ROUTINE = auto()
-    """A note that says nothing of harm."""
+    """A note that reports no harm, such as a hint."""
 
 
 NOUNS: Final = {
@@ -46,7 +46,7 @@ NOUNS: Final = {
     Topic.NOTE: "note",
     Topic.ROUTINE: "note",
 }
-"""The noun for each topic, with which a short summary counts the rows that it has no room for."""
+"""The noun for each topic. A short summary uses it to count omitted rows: "2 more warnings"."""
 
 
 class Row(NamedTuple):
@@ -80,7 +80,7 @@ class Table(NamedTuple):
     page_only: Sequence[str] = ()
     """The headings of the columns that only HTML pages show, since a terminal has no room."""
     times_us: Sequence[int] = ()
-    """For each row, the time at which an HTML page offers to open its diagram of the run."""
+    """For each row, a time of the run. An HTML page links the row to that moment in its diagram."""
 
 
 def left_out(count: int, remedy: str = "") -> str:

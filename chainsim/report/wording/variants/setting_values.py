@@ -38,9 +38,11 @@ class ValueWords:
         self._is_exact: Final = is_exact
 
     def of(self, path: str, value: object, rivals: Sequence[object] = ()) -> str:
-        """Describes the value of the setting at ``path``. ``rivals`` are the other values that it
-        is compared with. An array of tables could fill a page, so only its differences from them
-        are described."""
+        """Describes the value of the setting at ``path``.
+
+        ``rivals`` are the values that the setting has in the other runs. They matter only for an
+        array of tables, which could fill a page, and so is described by how it differs from them.
+        """
         if isinstance(value, dict):
             return self._table(path, value)
         if isinstance(value, list):
@@ -93,21 +95,25 @@ class ValueWords:
         return listed(words) or "none"
 
     def _entries(self, path: str, entries: list[Raw], rivals: Sequence[list[Any]]) -> str:
-        """Counts the tables of an array, and describes those that some rival array lacks."""
+        """Describes an array of tables by its length, and by the entries that are not the same in
+        all the other runs' arrays (``rivals``)."""
         singular, several = "entry", "entries"
         if name := entry_noun(field_of(path)):
             singular, several = name, field_of(path)
         count = f"{len(entries):,} {several if entries[1:] else singular}"
-        special = []
+        differing = []
         for entry in entries:
             if not rivals or any(entry not in rival for rival in rivals):
-                special.append(self._table(f"{path}[0]", _differing_fields(entry, rivals)))
-        return f"{count} ({'; '.join(first_few(special))})" if special else count
+                differing.append(self._table(f"{path}[0]", _differing_fields(entry, rivals)))
+        return f"{count} ({'; '.join(first_few(differing))})" if differing else count
 
 
 def _differing_fields(entry: Raw, rivals: Sequence[list[Any]]) -> Raw:
-    """Returns an entry without the fields that are equal in its counterparts, the entries of the
-    rival arrays with the same kind and id. Without one for each rival, it keeps all fields."""
+    """Returns an entry's kind and id, and the fields in which it differs from the other runs.
+
+    Its counterpart in a rival array is the entry with the same kind and id. If the counterparts
+    can't be matched one to one with the arrays, the whole entry is returned.
+    """
     counterparts = []
     for rival in rivals:
         for other in rival:

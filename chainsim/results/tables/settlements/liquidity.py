@@ -43,7 +43,8 @@ class LiquidityMeter:
         return {(self._day, *position): debit for position, debit in self._debits.items() if debit}
 
     def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
-        """Book a receipt's postings. They take effect together, so only their net counts."""
+        """Updates the net debits and their peaks with one transaction's postings. The postings take
+        effect together, so the peaks are compared only after all of them have been applied."""
         if not receipt.postings:
             return
         if record.at_us != self._at_us:
@@ -62,7 +63,7 @@ class LiquidityMeter:
                 self._debits[position] -= posting.delta
                 if posting.delta < 0:
                     debited.append(position)
-        # Cancel the postings of credit that was drawn or repaid.
+        # The loop above counted drawn credit as income, and repaid credit as spending. Undo that.
         for change in debt_changes(self._books, receipt):
             self._debits[change.bank, change.currency] += change.amount
         for position in debited:

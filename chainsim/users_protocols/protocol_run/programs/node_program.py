@@ -1,11 +1,13 @@
 """Lets the kernel run a user's consensus protocol that is a Python subclass of ``Node``.
 
-The *kernel* runs a protocol alone, without a ledger or clients. ``program.py`` defines and
-documents the interfaces that it needs. For speed, handlers are called directly, without lines of
-JSON. A node's *port* collects its actions, and lets them wait for the disk as in a full simulation.
+The *kernel* is the fast simulator that runs a protocol alone, without a ledger or clients. It
+drives the protocol through the interfaces ``Program`` and ``Instance``, whose methods are
+documented in ``program.py``. An external program gets its events as lines of JSON; here the node's
+handlers are simply called. The node's *port* collects the actions of a handler, such as sending a
+message, and holds them back until earlier disk writes are durable.
 
-A search for failures also makes *trials*: it saves a node's state as an *image*, and tries events
-on a copy (``NodeCopy``) without affecting the run.
+A search for failures also asks "what if this node got that event?". For such a *trial*, it pickles
+the node (``NodeImage``) and gives the event to a copy (``NodeCopy``), so the run is not affected.
 """
 
 from __future__ import annotations
@@ -33,8 +35,8 @@ from nodes.byzantine.forging.signed_parts import Layout
 
 
 class NodeProgram:
-    """Implements ``Program``. Messages and disk records are ``Packed``, so no node can alter
-    them."""
+    """Implements ``Program``: the protocol's code during one run. Messages and disk records are
+    kept in an immutable form (``Packed``), so that no node can alter what another one holds."""
 
     def __init__(self, protocol: str) -> None:
         self._host: Final = ObjectHost(protocol)
@@ -136,11 +138,12 @@ class NodeInstance:
 
     def state(self) -> dict[str, Any]:
         state = {}
-        # Use a new codec, so that the run's codec doesn't learn further names of classes.
+        # A codec remembers the classes that it encodes. Use a new one, so that inspecting a node
+        # doesn't change the run's codec.
         codec = Codec(self._host.greeting.signers)
         for name, value in vars(self.node).items() if hasattr(self, "node") else ():
             if not hasattr(Node, name):
-                with suppress(TypeError, Oversized):  # it can't be copied, and isn't shown
+                with suppress(TypeError, Oversized):  # leave out what can't be encoded
                     state[name] = codec.encode(value, name)
         return state
 
@@ -183,7 +186,8 @@ class NodeImage(NamedTuple):
 
 
 class NodeCopy(NodeInstance):
-    """An instance for a trial. It resumes from an image or boots, and its errors end no run."""
+    """A throwaway copy of a node, for a trial. It either resumes from the image or boots as after a
+    crash. An exception in its handlers does not end the run."""
 
     def __init__(self, image: NodeImage) -> None:
         super().__init__(image.host)
@@ -198,7 +202,7 @@ class NodeCopy(NodeInstance):
         self._port = ObjectPort(boot, image.host.greeting, self._codec)
         try:
             self.node = pickle.loads(image.pickled)  # this process has just written it
-        except Exception:  # the author's classes may refuse; each handler then fails
+        except Exception:  # the user's class can't be unpickled; a bare ``Node`` marks the failure
             self.node = object.__new__(Node)
         vars(self.node)["_chainsim"] = self._port
         return type(self.node) is not Node

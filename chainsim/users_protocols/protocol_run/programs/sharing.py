@@ -20,11 +20,11 @@ from chainsim.users_protocols.external.port import json_of
 from chainsim.users_protocols.external.values import Codec, fields_of
 
 PART_BYTES: Final = 12
-"""The usual JSON size of a field's name, its punctuation and a small number."""
+"""The JSON size that an estimate assumes for each field: its name, punctuation and small number."""
 ESTIMATE_ERROR: Final = 64
-"""A safe bound on the ratio of a value's true JSON size to its estimate. A value is measured
-exactly if it could exceed the size limit by this ratio. Escapes make a text at most six times as
-long, and the rest of the margin is for very long names of fields."""
+"""A value's true JSON size is at most this many times its estimate. So an estimate is trusted only
+below ``MAX_VALUE_BYTES // ESTIMATE_ERROR``, and larger values are encoded and measured. Escapes
+make a text at most six times as long; the rest of the margin is for very long field names."""
 
 _last_immutable: Final[dict[type, tuple[Any, int]]] = {}
 """A cache with the last object of each type that proved immutable, and its size. It helps because
@@ -49,9 +49,9 @@ def packed(value: Any, codec: Codec, place: str) -> Packed:
     """Protect ``value`` against changes. Raises ``TypeError`` and ``Oversized``, whose messages
     call the value ``place``, such as "message" or "record"."""
     kind: type = type(value)
-    read = _reader_of(kind)
+    getter = _parts_getter(kind)
     try:
-        parts = (value,) if read is None else read(value)
+        parts = (value,) if getter is None else getter(value)
         estimate = _immutable_size(parts, limits.MAX_VALUE_BYTES // ESTIMATE_ERROR)
     except RecursionError:
         estimate = None  # the codec below raises a clearer error
@@ -82,10 +82,10 @@ def _immutable_size(parts: Iterable[Any], max_bytes: int) -> int | None:
         elif part is not None and kind is not bool:
             last = _last_immutable.get(kind)
             if last is None or last[0] is not part:
-                read = _reader_of(kind)
+                getter = _parts_getter(kind)
                 # Pass on only the remaining bytes. That bounds the walk even if a value refers to
                 # the same part very many times.
-                inner = None if read is None else _immutable_size(read(part), max_bytes - size)
+                inner = None if getter is None else _immutable_size(getter(part), max_bytes - size)
                 if inner is None:
                     return None
                 last = _last_immutable[kind] = part, inner
@@ -96,7 +96,7 @@ def _immutable_size(parts: Iterable[Any], max_bytes: int) -> int | None:
 
 
 @cache
-def _reader_of(kind: Any) -> Callable[[Any], Iterable[Any]] | None:
+def _parts_getter(kind: Any) -> Callable[[Any], Iterable[Any]] | None:
     """Return a function that lists the parts of a value of type ``kind``; None if it is mutable."""
     if kind is float or issubclass(kind, Enum):
         return lambda _value: ()
