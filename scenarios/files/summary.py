@@ -1,10 +1,12 @@
 """The summary of what was read from a data file, such as a spreadsheet of payments.
 
-The commands ``validate`` and ``show`` print it. Besides rows and totals, it collects remarks of
-three weights. A *note* appears only in the summary. A *caution* is also printed before a run, if it
-concerns the run's dates. A *warning* says that the result may be wrong, and is repeated in the
-run's closing line. A *setting* is a set of options for reading the file, which a remark may
-suggest.
+A scenario can name such files, each with options that say how to read it. The file's reader fills
+in a ``FileSummary``, which the commands ``validate`` and ``show`` print: the rows, the totals, and
+remarks on what the reader assumed. There are three main kinds of remark:
+
+- A *note* is harmless, such as "a default was used". It appears only in the summary.
+- A *caution* may matter, such as "these holidays are estimated". It is also printed before a run.
+- A *warning* says that the file may have been misread. The run's closing line repeats it too.
 """
 
 from __future__ import annotations
@@ -23,33 +25,43 @@ from scenarios.support.short_lists import listed
 
 
 class Proposal(msgspec.Struct, frozen=True):
-    """A warning that suggests reading the file with another ``setting``. The loader first tries
-    that setting, and shows the suggestion only if the file can be read with it."""
+    """A doubt about a file, with options that would read the file differently.
+
+    For example, a header's "K" was read as thousands, but is also the sign of a currency. The
+    message has the form "CAUSE; CONDITION, add SETTING beside the file".
+
+    The loader first reads the file again with ``setting``, so that it never suggests options that
+    fail. If that trial fails, the user is warned of the cause without this suggestion.
+    """
 
     cause: str
     """The first part of the message, which says what looks wrong."""
     condition: str
-    """The words that lead up to the setting: "if the column means something else"."""
+    """The words that say when to use ``setting``: "if the column means something else"."""
     setting: dict[str, Any]
+    """The suggested options, such as ``{"ignore": ["Remarks"]}``."""
     is_hint: bool = False
-    """If true, it is shown as a mere note, and not at all if the file can't be read that way."""
+    """If true, the message is a note instead of a warning, and is dropped if the trial fails."""
     alternative: tuple[str, dict[str, Any]] | None = None
-    """A second (condition, setting), with which the user can confirm the present reading. It is
-    shown without being tried."""
+    """A second (condition, setting), for a user who wants the file read as it is. For repeated
+    rows, the main condition is "to leave them out", and this one is "to keep them". It is shown
+    without a trial."""
 
 
 class Shift(msgspec.Struct, frozen=True):
-    """A suspicion that a log's times were wrongly converted between time zones.
+    """A suspicion that the times in a log were shifted by a needless conversion of time zones.
 
-    The log states the market's own zone, but that of the wrong season, such as winter time in July.
-    Its author may have simply meant local time.
+    Suppose that a log for a market in Berlin says "10:00 CET" in July. CET is winter time, so the
+    reader converts this to 11:00 summer time. But the author probably meant 10:00 local time.
     """
 
     lines: set[int]
+    """The numbers of the file's lines whose times were converted."""
     text: str
-    """The message, up to the point where it quotes ``setting``."""
+    """The warning. If there is a ``setting``, the advice to use it is appended to this text."""
     setting: dict[str, Any]
-    """The options that leave the times unconverted; empty if ``text`` suggests something else."""
+    """The options that would leave the times as written. Empty if no option does that; ``text``
+    then tells the user to edit the file."""
 
 
 class FileSummary(msgspec.Struct, kw_only=True):
@@ -60,54 +72,64 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """The scenario field that names the file, such as ``genesis.balances``."""
     rows: int = 0
     totals: dict[str, int] = {}
-    """Asset -> the sum of its amounts, in minor units."""
+    """Asset -> the sum of its amounts, in minor units such as cents."""
     currencies: dict[str, str] = {}
-    """Series -> the currency of its face value, for the series in ``totals``."""
+    """Bond series -> the currency of its face value, for each series in ``totals``."""
     ignored: list[str] = []
     """The headers of the columns that were not used."""
     notes: list[str] = []
     """Defaults that applied, rows that were skipped and parties that were created."""
     rounded: dict[str, tuple[int, Decimal]] = {}
-    """Asset -> the number of rounded amounts, and the change of their sum in major units."""
+    """Asset -> (how many amounts were rounded, by how much that changed their sum). The change is
+    in major units, such as dollars."""
     decimals: dict[str, int] = {}
-    """Token -> its decimal places."""
+    """Token -> its number of decimal places, which is needed to print its amounts."""
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     recommendations: list[str] = []
-    """Advice on the file, which the loader reports separately from this summary."""
+    """Advice on the file. The loader prints it after this summary, and it counts as no warning."""
     cautions: dict[str, tuple[date, ...]] = {}
-    """Each caution -> the dates that it concerns; none if it concerns every run."""
+    """The text of each caution -> the dates on which it matters. No dates means always."""
     run_warnings: list[str] = []
-    """The result of ``warnings_between`` for the run's dates; set once the scenario has loaded."""
+    """The warnings and cautions to print before the run. The loader sets them from
+    ``warnings_between``, once it knows the run's dates."""
     amount_doubt: str = ""
-    """A message about the first cell whose text would be read as a different amount if it stood in
-    a scenario file. The loader reports it."""
+    """A message about the first amount that may not mean what its author thinks. For example,
+    "500.000 EUR" is read as five hundred. The loader makes it an error or a warning."""
     date_doubt: str = ""
-    """The warning, if any, that the dates may have been misread. Errors about rows quote it."""
+    """The warning that dates may have been misread, as by swapping day and month; else empty. It is
+    repeated beside errors in the file's rows, which it may explain."""
     encoding_doubt: str = ""
-    """The entry of ``warnings`` that says that the encoding is a guess, if there is one."""
+    """The warning that the file's text encoding was guessed; else empty."""
     sheet: str = ""
     """The name of the worksheet that has the table; empty for a text file."""
     hidden_lines: set[int] = set()
-    """The lines of the rows that were read although the workbook hides them."""
+    """The line numbers of the rows that are hidden in the spreadsheet, but were read anyway."""
     hidden_totals: dict[str, int] = {}
     """The part of ``totals`` that comes from hidden rows."""
     proposals: list[Proposal] = []
-    """Warnings and hints whose settings have yet to be tried; empty once the file is loaded."""
+    """The doubts whose suggested options still need a trial. The loader turns them into warnings or
+    notes, and empties this list."""
     shifts: list[Shift] = []
-    """The doubtful conversions of a log's times, which may explain later errors in its rows."""
+    """The suspicious conversions of time zones. An error about a converted time mentions them."""
     advice: Advice = msgspec.field(default_factory=Advice)
-    """Words the settings that messages suggest."""
+    """Writes the ends of messages that suggest options, as in ", add … beside the file". It
+    remembers its suggestions, so that they don't contradict each other."""
 
     def advise(self, text: str, setting: dict[str, Any]) -> None:
-        """Add a warning whose ``text`` leads up to a ``setting`` of the file's options."""
+        """Add a warning that ends by suggesting the options ``setting``.
+
+        ``text`` ends with a condition, such as "…; if that is the right sheet". The words that tell
+        the user to add the options are appended to it.
+        """
         self.warn(text + self.advice.ending(text, setting))
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already.
 
-        Users' programs test ``Run.warnings``, which includes these. To avoid breaking them, use
-        ``recommend`` for any new remark about files that an earlier release accepted.
+        These warnings reach ``Run.warnings`` in the Python API, and users' programs test that list.
+        A new warning about a file that an earlier release accepted could break such a program. Use
+        ``recommend`` for such a remark.
         """
         if text not in self.warnings:
             self.warnings.append(text)
@@ -128,12 +150,17 @@ class FileSummary(msgspec.Struct, kw_only=True):
             self.notes.append(text)
 
     def caution(self, text: str, days: Iterable[date] = ()) -> None:
-        """Add a note that is also printed before a run, unless its ``days`` are outside the run."""
+        """Add a remark to the summary, and have it printed before each run that it concerns.
+
+        A caution about a holiday passes that date in ``days``, and is printed only for runs that
+        include the date. A caution without ``days`` is printed for every run.
+        """
         self.note(f"warning: {text}")
         self.cautions[text] = tuple(days)
 
     def warnings_between(self, first: date, last: date) -> list[str]:
-        """The warnings and cautions for a run between two dates, each with the file's name."""
+        """Return the remarks to print before a run from the date ``first`` to the date ``last``:
+        the cautions that concern this run, and all warnings. Each starts with the file's name."""
         cautions = (
             text
             for text, days in self.cautions.items()
@@ -143,7 +170,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
 
     @property
     def extent(self) -> str:
-        """The number of rows, and the totals."""
+        """The size of the file in words: its number of rows, and its total of each asset."""
         total = f"; total {self.amounts(self.totals)}" if self.totals else ""
         return f"{self.rows:,} row{'' if self.rows == 1 else 's'}{total}"
 
@@ -158,6 +185,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
             total = f"{change.normalize():+,f} {self.currencies.get(asset, asset)}"
             lines.append(f"  rounded amounts of {asset}: {count:,}; the total changes by {total}")
         lines += [f"  warning: {warning}" for warning in self.warnings]
+        # The lines quote the file, so ``printable`` makes control characters harmless.
         return "\n".join(map(printable, lines))
 
     def amounts(self, totals: dict[str, int]) -> str:
@@ -168,11 +196,16 @@ class FileSummary(msgspec.Struct, kw_only=True):
         )
 
     def count_as_hidden(self, before: dict[str, int]) -> None:
-        """Add to ``hidden_totals`` the amounts by which ``totals`` differs from ``before``."""
+        """Record that the row which was just read is hidden in the spreadsheet.
+
+        ``before`` is a copy of ``totals`` from before that row. The difference is therefore the
+        row's own amounts, which are added to ``hidden_totals``.
+        """
         for asset, total in self.totals.items():
             if change := total - before.get(asset, 0):
                 self.hidden_totals[asset] = self.hidden_totals.get(asset, 0) + change
 
 
 Report = Callable[[FileSummary | str], None]
-"""Receives the summary of each data file of a scenario, and each warning as a string."""
+"""A callback through which the scenario loader reports to the user. It is called with the summary
+of each data file, and with the text of each other warning."""

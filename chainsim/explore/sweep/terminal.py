@@ -1,9 +1,11 @@
-"""Formats the result of ``chainsim explore`` for the terminal: verdict, failures and gaps.
+"""Formats the result of ``chainsim explore`` for the terminal.
 
-A *sweep* runs one scenario under many seeds; ``--vary`` makes one sweep for each combination of
-settings. A sweep's failures come in *groups*, one for each bug, whose scenario may have been
-*shrunk* to a minimal one. The *specification* is a second implementation of PBFT, with which runs
-are compared. To save time, some runs use the protocol or the ledger *alone*, without the rest.
+That command looks for bugs. It runs one scenario under many seeds, each with other random faults;
+this is a *sweep*. The option ``--vary`` makes one sweep for each combination of settings.
+
+A sweep's output starts with a verdict, such as "demo, swarm, seeds 0 to 99: 3 of 100 seeds fail".
+The failures follow, in one *group* for each apparent bug, with commands that reproduce them. The
+output ends with what the sweep did not test, so that "nothing found" isn't trusted too far.
 """
 
 from __future__ import annotations
@@ -53,37 +55,42 @@ UNSPECIFIED: Final[dict[Unspecified, str]] = {
     "quorum": "it has PBFT's own quorum, and the scenario sets consensus.quorum",
     "disabled": "it is turned off, and --spec turns it on",
 }
-"""The wording of each reason why no specification judged a sweep."""
+"""Runs are normally compared with a *specification*, a second implementation of PBFT. These are the
+reasons why a sweep may go without it. Each text follows "No specification judged the runs; "."""
 
 
 def render(
     reports: Sequence[SweepReport], program: str, flags: Sequence[str] = (), arguments: str = ""
 ) -> RenderableType:
-    """Render each sweep's verdict, failures and coverage gaps for the terminal.
+    """Render the whole output: a table if there are several sweeps, then each sweep's details.
 
-    The output suggests commands, which begin with ``program``. ``flags`` has, for each sweep, the
-    options to append to them. ``arguments`` is the command line that repeats the sweeps.
+    The output suggests commands to run next, which begin with ``program``, such as "chainsim".
+    ``flags`` has a suffix for each sweep's commands: " --exec COMMAND" if the protocol under test
+    is an external program, or else "". ``arguments`` is the rest of the user's own command line.
     """
     parts: list[RenderableType] = []
     if len(reports) > 1:
+        # ``worst`` is set if the user searched for the most harmful attack, with ``--worst``.
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
         parts += (Text(remark, "yellow") for remark in _like_the_first(reports))
     for number, sweep in enumerate(reports):
-        # Among several sweeps, one with nothing to report gets only its title and scope.
+        # A sweep is shown in full if it is the only one, found something, was cut short or needs a
+        # remark. Any other sweep gets only its title, and the lines on what it covered.
         remarks = (sweep.late, sweep.not_judged, sweep.undecided_seeds, sweep.excluded_features)
-        is_cut = sweep.lost or sweep.interrupted_seeds or sweep.seeds_left
+        is_cut_short = sweep.lost or sweep.interrupted_seeds or sweep.seeds_left
         has_findings = sweep.groups or sweep.worst or sweep.nothing_decided
-        if len(reports) == 1 or has_findings or is_cut or any(remarks):
-            parts.append(_sweep(sweep, program, flags[number] if flags else "", arguments))
+        if len(reports) == 1 or has_findings or is_cut_short or any(remarks):
+            parts.append(_render_sweep(sweep, program, flags[number] if flags else "", arguments))
         else:
             parts.append(Text(sweep.title))
-            parts += _scope(sweep)
+            parts += _coverage_lines(sweep)
     parts += (Text(f"  {remark}", "dim") for remark in _without_specification(reports))
     return Lines(*parts)
 
 
 def _like_the_first(reports: Sequence[SweepReport]) -> Iterator[str]:
-    """One line for each row of ``--vary`` whose values changed no run."""
+    """Yield a line for each sweep whose varied settings made no difference: its runs were exactly
+    those of the first sweep."""
     first, *others = reports
     for sweep in others:
         if sweep.ran_like(first):
@@ -91,7 +98,8 @@ def _like_the_first(reports: Sequence[SweepReport]) -> Iterator[str]:
 
 
 def _without_specification(reports: Sequence[SweepReport]) -> Iterator[str]:
-    """One line for each reason why the specification didn't judge some of the sweeps."""
+    """Yield a line for each reason why sweeps were not compared with PBFT's specification."""
+    # An ``opaque`` protocol hides its messages. No specification could apply, so it gets no line.
     for reason, wording in UNSPECIFIED.items():
         titles = [
             sweep.title for sweep in reports if sweep.unspecified == reason and not sweep.opaque
@@ -102,7 +110,11 @@ def _without_specification(reports: Sequence[SweepReport]) -> Iterator[str]:
 
 
 def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
-    """A table whose first columns wrap the varied values, which may differ only at their ends."""
+    """Return an empty table with a column for each varied setting, and then one for each figure.
+
+    A heading that starts with ">" is aligned to the right. Long values are wrapped and never cut
+    off, because two values may differ only at their ends.
+    """
     table = grid(*paths, *figures)
     for column in table.columns:
         column.overflow = "fold"
@@ -110,7 +122,8 @@ def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
 
 
 def _table(reports: Sequence[SweepReport]) -> Table:
-    """One row for each combination of ``--vary``. Its counts are numbers of seeds."""
+    """Return a table with a row for each sweep. It counts the seeds that ran, that failed, that had
+    a view change, and that stalled."""
     paths = tuple(reports[0].varied)
     table = _varied_grid(paths, ">seeds", ">failures", ">view changed", ">stalls", ">seeds/s")
     for sweep in reports:
@@ -127,8 +140,10 @@ def _table(reports: Sequence[SweepReport]) -> Table:
 
 
 def _worst_table(reports: Sequence[SweepReport]) -> Table:
-    """For a search for the worst attack: a table of the measured figure, without an attack and
-    under the worst one found, for each combination of ``--vary``."""
+    """Return the table for ``--worst``, the search for the attack that does most harm to a figure.
+
+    Each sweep's row shows that figure without an attack, and under the worst attack found.
+    """
     table = _varied_grid(
         tuple(reports[0].varied), ">seeds", ">failures", ">no attack", ">worst found"
     )
@@ -140,79 +155,105 @@ def _worst_table(reports: Sequence[SweepReport]) -> Table:
     return table
 
 
-def _sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -> RenderableType:
-    """Render one sweep in full: its verdict, its failures with commands to run, and its speed."""
+def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -> RenderableType:
+    """Render one sweep in full: its verdict, its failures, its speed and what it covered.
+
+    Each group of failures is followed by up to two hints. The first says how to reproduce the
+    failure, as in "chainsim shrink FOLDER". The second shows it step by step, as in "chainsim
+    replay FOLDER --timeline". To *shrink* is to reduce a scenario to the smallest that still fails.
+    The other arguments are those of ``render``; ``flag`` is this sweep's item of ``flags``.
+    """
     lines: list[RenderableType] = [_verdict(sweep)]
-    if sweep.lost:
+    if sweep.lost:  # the reason why the workers that run the seeds stopped; normally ""
         kept = "Finished seeds are kept: repeat the command with --resume."
         lines.append(Text(f"  Aborted: {sweep.lost}. {kept}", style="bold red"))
     for group in sweep.groups[:GROUPS_SHOWN]:
-        lines += _failure(group)
+        lines += _failure_lines(group)
+        # Two executions of one seed differed. No single run shows that, so give general advice.
         if group.is_mismatch:
             lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
             continue
-        # First the command or file that reproduces the failure.
+        # The first hint. ``run_dir`` is the folder of the failing run; "" if none was saved.
         folder = shell.quote(group.run_dir)
         if group.needs_hash_seed and arguments:
+            # The failure depends on Python's random hashing. Suggest the same sweep without that.
             prefix = shell.assignment("PYTHONHASHSEED", "0")
-            lines.append(_unbroken(f"  {prefix}{program} {arguments}"))
+            lines.append(_copyable(f"  {prefix}{program} {arguments}"))
         elif group.repeat:
+            # No saved run shows the failure, so the group brings its own command. "The ledger
+            # alone" is a run that feeds transactions to a ledger, without network or consensus.
             where = " on the ledger alone" if group.ledger_only else ""
-            lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))
+            lines.append(_copyable(f"  repeat it{where}: {group.repeat}"))
         elif group.shrunk:
+            # The scenario was shrunk already, and ``shrunk`` is the path of the result.
             how = " (run it with --spec)" if group.check == SPECIFICATION else ""
             how = f" (run it with{flag})" if flag else how
-            lines.append(_unbroken(f"  smallest: {group.shrunk}{how}"))
+            lines.append(_copyable(f"  smallest: {group.shrunk}{how}"))
         elif group.run_dir:
-            lines.append(_unbroken(f"  {program} shrink {folder}{flag}", "dim"))
-        # Then the command that shows it step by step.
+            lines.append(_copyable(f"  {program} shrink {folder}{flag}", "dim"))
+        # The second hint. A run of the consensus protocol without a ledger (``ALONE``) is shown by
+        # running its shrunk scenario. Other runs are replayed from their folder.
         if group.shrunk and ALONE in group.faults:
-            lines.append(_unbroken(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim"))
+            lines.append(_copyable(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim"))
         elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
             which = shell.comment("the run before shrinking") if group.shrunk else ""
-            lines.append(_unbroken(f"  {program} replay {folder} --timeline{which}", "dim"))
+            lines.append(_copyable(f"  {program} replay {folder} --timeline{which}", "dim"))
     if more := sweep.groups[GROUPS_SHOWN:]:
         lines.append(Text(f"\nand {plural(len(more), 'more group')} (see --json)"))
     if sweep.groups:
         lines.append(Text())
+    # The result of ``--worst``. An empty ``Effect()`` means that even the run without an attack has
+    # no result. If no seed finished either, there is nothing to show.
     if sweep.worst and (sweep.runs or sweep.worst.baseline != Effect()):
         lines += worst_lines(sweep.worst, program, flag)
     if sweep.runs:
-        lines.append(Text(f"  {_speed(sweep)}", style="dim"))
-    return Lines(*lines, *_scope(sweep))
+        lines.append(Text(f"  {_statistics(sweep)}", style="dim"))
+    return Lines(*lines, *_coverage_lines(sweep))
 
 
-def _scope(sweep: SweepReport) -> Iterator[Text]:
-    """The lines that say what a sweep tried, and what it left out."""
+def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
+    """Yield the lines that say what a sweep covered, and what it left out."""
+    # A strategy is a way to generate faults. One that ``mixes`` hands each seed to other
+    # strategies.
     if sweep.strategies and STRATEGIES[sweep.strategy].mixes:
         counts = ", ".join(f"{name} {seeds:,}" for name, seeds in sweep.strategies.items())
         yield Text(f"  seeds by strategy (a seed may use several): {counts}", style="dim")
     if not sweep.failures:
+        # Nothing failed, so say how far the runs got, and which lines of the user's protocol never
+        # ran. That protocol is either a Python class or an external program (``is_piped``).
         reach = sweep.reach or Reach()
         lines = reach_lines(reach, sweep.schedules, sweep.runs, is_node=not sweep.is_piped)
         yield from (Text(f"  {line}") for line in lines)
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(sweep))
 
 
-def _unbroken(text: str, style: str = "") -> Text:
-    """A line with a path or a command, which is not wrapped here, so that it can be copied."""
+def _copyable(text: str, style: str = "") -> Text:
+    """Return a line that is never wrapped, so that the user can copy its path or command."""
     return Text(text, style, no_wrap=True, overflow="ignore")
 
 
 def caveats(sweep: SweepReport) -> Iterator[str]:
-    """One line for each thing that the sweep didn't judge or test."""
+    """Yield a line for each limit of the sweep's result, so that a pass isn't overrated.
+
+    "Not judged" means that runs were made, but a check gave no verdict on them. "Not tested" means
+    that a fault or feature never occurred. An example is "not judged in any run: liveness".
+    """
+    # A resumed sweep couldn't reproduce a failure that was saved by the version ``recorded_by``.
     for group in sweep.groups:
         if group.recorded_by:
             yield (
                 f"not repeated: the failure of seed {group.seed} stands as version "
                 f"{group.recorded_by} recorded it"
             )
+    # The sweep was stopped early, by Ctrl-C or by its time limit. The line on the time limit has
+    # its own advice on how to continue.
     if sweep.interrupted_seeds:
         advice = "" if sweep.seeds_left else "; continue with --resume"
         yield f"interrupted and not judged: {_seeds(sweep.interrupted_seeds)}{advice}"
     if sweep.seeds_left:
         done = f"{sweep.runs:,} of {sweep.runs + sweep.seeds_left:,} seeds"
         yield f"the time limit ended the sweep after {done}; {_how_to_continue(sweep)}"
+    # Seeds that made progress, but missed the user's deadline. ``late_seeds`` has the first few.
     if sweep.late:
         seeds = ", ".join(map(str, sweep.late_seeds))
         more = " …" if sweep.late > len(sweep.late_seeds) else ""
@@ -220,12 +261,14 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
             f"late: {sweep.late:,} of {sweep.runs:,} seeds miss expect.within under the added "
             f"faults (seeds {seeds}{more}); a failure only with --fail-late"
         )
+    # Kinds of check (safety, money, liveness) that were turned off, or never reached a verdict.
     for name in sweep.not_judged:
         yield f"not judged: {name}, because the scenario's expect.{name} allows a violation"
-    if idle := [kind for kind, runs in sweep.unjudged_by_kind.items() if runs == sweep.runs]:
-        yield f"not judged in any run: {', '.join(idle)}"
+    if unjudged := [kind for kind, runs in sweep.unjudged_by_kind.items() if runs == sweep.runs]:
+        yield f"not judged in any run: {', '.join(unjudged)}"
     if sweep.own_checks:
         yield from _gaps_of_own_checks(sweep)
+    # The search for the worst attack may have missed it among seeds that gave no measurement.
     if sweep.worst and sweep.worst.over_budget:
         yield (
             f"not finished: {plural(sweep.worst.over_budget, 'seed')} exceeded the budget of "
@@ -235,12 +278,16 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     if sweep.worst and sweep.worst.unknown:
         runs = plural(sweep.worst.unknown, "seed")
         yield f"not ranked: {runs} whose {sweep.worst.metric} is unknown, and may be worse"
+    # Strategies, attacks and faults that the sweep never used.
     if sweep.strategies_not_tried and sweep.runs:
         yield f"strategies not tried: {', '.join(sweep.strategies_not_tried)}"
-    for what, reason in (sweep.attacks_not_made | sweep.not_drawn).items() if sweep.runs else ():
-        yield f"not tested: {what}, because {reason}"
+    if sweep.runs:
+        for what, reason in (sweep.attacks_not_made | sweep.not_drawn).items():
+            yield f"not tested: {what}, because {reason}"
     if sweep.determinism_not_tested and sweep.runs:
         yield f"determinism was not tested in a new process, because {sweep.determinism_not_tested}"
+    # Features of a user's protocol that weakened the search. The search tries out steps on copies
+    # of a node, and steers some runs towards a fork ("directed runs").
     if sweep.reach and sweep.reach.uncopyable:
         yield (
             "the node can't be copied, because pickle fails on "
@@ -251,15 +298,21 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     if sweep.reach:
         for why, count in sweep.reach.undirected.items():
             yield f"no directed runs in {plural(count, 'seed')}, because {UNDIRECTED[why]}"
+    # The search found no round or view number in any of the protocol's messages.
     if sweep.reach and sweep.reach.runs and not sweep.reach.runs_by_round and not sweep.failures:
         yield NO_ROUNDS
+    # A protocol can declare its votes to the simulator ("claims"), which checks them by ``RULES``.
+    # This protocol used none of the rules.
     if len(sweep.never_claimed) == len(RULES) and not sweep.failures:
         yield NO_PIPE_CLAIMS if sweep.is_piped else NO_CLAIMS
+    # Faults, attacks and types of transaction that were possible, but occurred in no run.
     if sweep.never_seen and sweep.runs:
         unseen = first_listed(sweep.never_seen, UNSEEN_SHOWN)
         yield f"never seen: {unseen}: not tested by this sweep"
+    # Kinds of business that the ledger's initial configuration (its genesis) rules out.
     if sweep.excluded_features:
         yield f"market features that this genesis excludes: {', '.join(sweep.excluded_features)}"
+    # Runs that ended with unanswered requests, where a stall can be neither proved nor ruled out.
     if undecided := sweep.undecided_seeds:
         saved = f"; saved: {', '.join(sweep.undecided_runs)}" if sweep.undecided_runs else ""
         yield (
@@ -271,18 +324,25 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
 
 def _gaps_of_own_checks(sweep: SweepReport) -> Iterator[str]:
     """Yield lines on the runs that the user's own checks (``expect.checks``) didn't judge."""
+    # ``own_checks`` maps each check's name to the number of seeds in which it gave a verdict.
     for name, seeds in sweep.own_checks.items():
         if seeds < sweep.runs:
             yield f"not judged in {sweep.runs - seeds:,} of {plural(sweep.runs, 'seed')}: {name}"
-    if sweep.schedules:
+    if sweep.schedules:  # the number of runs of the consensus protocol without a ledger
         yield "expect.checks did not judge the runs of the protocol alone, which have no ledger"
-    has_plain_runs = sweep.aimed_runs or sweep.stage_runs
-    if has_plain_runs and "money" in sweep.property_kinds and not STRATEGIES[sweep.strategy].mixes:
+    # The strategies that time faults to protocol steps (``aimed_runs``, ``stage_runs``) replace the
+    # scenario's payments with their own workload. Say so if the sweep used no other strategy.
+    drops_payments = sweep.aimed_runs or sweep.stage_runs
+    if drops_payments and "money" in sweep.property_kinds and not STRATEGIES[sweep.strategy].mixes:
         yield "expect.checks saw only the opening balances: this strategy replaces the workload"
 
 
 def _how_to_continue(sweep: SweepReport) -> str:
-    """Advice after a time limit. If no seed finished, ``--resume`` alone would get no further."""
+    """Return advice for a sweep that hit its time limit.
+
+    Normally, ``--resume`` is enough. But if every finished seed comes from an earlier call
+    (``resumed``), one seed needs more time than the limit, and resuming would get no further.
+    """
     if sweep.runs > sweep.resumed:
         return "continue with --resume"
     return (
@@ -301,14 +361,19 @@ def headline(sweep: SweepReport) -> str:
 
 
 def _verdict(sweep: SweepReport) -> Text:
-    # ``runs`` doesn't count interrupted seeds, so each one within the range extends it by one.
+    """Return the sweep's first line: red if a seed failed, green for a full pass, and yellow if
+    nothing failed but the result is incomplete."""
+    # Find the last seed of the range. ``runs`` counts only finished seeds. If 10 seeds finished,
+    # starting at 0, and seed 4 was interrupted, the range is 0 to 10.
     last = sweep.first_seed + sweep.runs - 1
     for seed in sweep.interrupted_seeds:
-        last += seed <= last
+        if seed <= last:
+            last += 1
     seeds = f"seeds {sweep.first_seed} to {last}" if sweep.runs else "no seeds"
     head = f"{sweep.title}, {sweep.strategy}, {seeds}: "
     if sweep.failures:
         return Text(head + f"{sweep.failures:,} of {sweep.runs:,} seeds fail", style="bold red")
+    # A search for the worst attack does find attacks, so "nothing found" would mislead there.
     nothing = "no violation" if sweep.worst else "nothing found"
     if sweep.interrupted:
         return Text(f"{head}interrupted; {nothing} so far", style="yellow")
@@ -327,36 +392,45 @@ def _verdict(sweep: SweepReport) -> Text:
     return Text(head, style="bold green")
 
 
-def _failure(group: Group) -> Iterator[RenderableType]:
-    """A group's heading, then the message and facts of its shrunk run, or else of its first."""
+def _failure_lines(group: Group) -> Iterator[RenderableType]:
+    """Yield the heading of a group of failures, and describe one of them as an example.
+
+    The example is the shrunk (minimal) scenario if there is one, and else the first failing seed.
+    """
     runs = f" in {plural(group.count, 'seed')}, first with seed {group.seed} ({group.conditions})"
     yield Text.assemble("\n", (group.title, "red"), runs)
     shown = group.shrunk_failure or group
     label = "After shrinking: " if group.shrunk_failure else ""
     yield Padding(Text(label + shown.detail), (0, 0, 0, 2))
-    if group.also:
+    if group.also:  # the other checks that the first failing seed violates
         yield Padding(Text(f"Seed {group.seed} also fails {', '.join(group.also)}."), (0, 0, 0, 2))
-    if shown.seems_diskless:
+    if shown.seems_diskless:  # a node restarted, but the protocol had written nothing to disk
         yield Padding(Text(f"note: {SEEMS_DISKLESS}", "yellow"), (0, 0, 0, 2))
-    if shown.stall:
+    if shown.stall:  # the diagnosis of a run that stopped making progress
         yield observations(shown.stall.observations)
 
 
-def _speed(sweep: SweepReport) -> str:
+def _statistics(sweep: SweepReport) -> str:
+    """Return the line of statistics: the sweep's speed, its runs of each kind, and their hash."""
+    # ``resumed`` counts the seeds that were not run now, but read from an earlier sweep's journal.
     rate = (
         f"{sweep.seeds_per_s:,} seeds/s," if sweep.runs > sweep.resumed else "no new seeds; earlier"
     )
     text = f"{rate} {sweep.seeds_per_core_s:,} per core and second"
     if STRATEGIES[sweep.strategy].has_network:
+        # Delivered messages are counted in steps of ``BUCKET``, so 0 means less than one step.
         median = f"{sweep.median_deliveries:,}" if sweep.median_deliveries else f"under {BUCKET}"
         text += f"; median {median} deliveries a seed"
         text += f", {sweep.deliveries_per_s:,} a second"
+    # Some strategies save time by running only the ledger, or only the consensus protocol.
     if sweep.ledger_runs:
         text += f"; {sweep.ledger_transactions:,} transactions"
         text += f" in {plural(sweep.ledger_runs, 'run')} on a ledger alone"
     if sweep.schedules:
         text += f"; {sweep.schedule_events:,} events in {plural(sweep.schedules, 'run')}"
         text += " of the protocol alone"
+    # Aimed faults react to messages, such as a crash just after a vote. A run in stages cuts off
+    # several leaders in a row.
     if sweep.aimed_runs:
         text += f"; {plural(sweep.aimed_runs, 'run')} with aimed faults"
     if sweep.stage_runs:

@@ -1,8 +1,8 @@
-"""Writes the plain-language summary with which ``chainsim compare`` begins.
+"""Writes the plain-language text with which ``chainsim compare`` begins.
 
-It says what money failed or was late in each run, which settings differ, and which figures differ.
-If the second of two runs repeats the first with other settings, it also says whether that helped.
-A run's *opening* is the few sentences that start its own summary and tell what happened in it.
+The typical user runs a scenario, changes a setting, runs it again and compares the two runs. The
+text then says which payments failed or were late, what was changed, and whether the change helped.
+Other comparisons, such as of three runs or of two seeds, only state the differences.
 """
 
 from __future__ import annotations
@@ -39,23 +39,31 @@ from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
 
 METRICS_BESIDES_MONEY: Final = ("time_down", "longest_wait")
-"""If the runs had settlements, the text is about the money, and compares only these other
-figures."""
+"""The figures that are compared if the runs had payments or trades to settle. The text is then
+mainly about the money, so it leaves out the other figures of ``METRICS``."""
 
 ALIKE_US: Final = 100_000
-"""Durations that differ by less than this are not contrasted, because users wouldn't notice."""
+"""Durations that differ by less than 0.1 s count as equal, because users wouldn't notice."""
 
 YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
-"""The settings that change how losses are measured. If one differs, the text doesn't say whether
-the change helped: an earlier end or a lower exchange rate shrinks losses but improves nothing."""
+"""The settings that change how losses are measured. A run that ends earlier, or uses a lower
+exchange rate, shows smaller losses although nothing has improved. So if one of these settings
+differs, the text doesn't say whether the change helped."""
 
 
 def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
-    """Returns whether and how the changed ``settings`` helped. Returns None unless there are
-    exactly two runs, which differ only in settings, and not in seed or version of chainsim."""
+    """Judges whether the second run's changed settings helped; returns None if that can't be told.
+
+    For example, the second run repeats the first with a later close of business. The result then
+    says whether less money failed or was late. Each item of ``settings`` is a setting that differs:
+    its path, then its value in each run, as in ``("faults[0].at", "3s", "5s")``.
+    """
     edits = edits_of(settings)
-    if len(summaries) != 2 or not edits.parts or not _is_related(summaries, edits):
+    # A judgement needs two versions of one scenario. ``edits.parts`` has the paths of the changes.
+    if len(summaries) != 2 or not edits.parts or not _is_one_scenario(summaries, edits):
         return None
+    # Another seed or program could explain the difference too. ``version`` is that of chainsim, and
+    # ``world`` says whether the validators were simulated or real processes.
     if len({(run.seed, run.version, run.world) for run in summaries}) > 1:
         return None
     if any(YARDSTICKS.intersection(parse_path(path) or ()) for path, *_ in edits.settings):
@@ -63,8 +71,9 @@ def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting])
     return effect_of(*summaries)
 
 
-def _is_related(summaries: Sequence[RunSummary], edits: Edits) -> bool:
-    """Whether the runs have the same scenario name, or differ in only a few settings."""
+def _is_one_scenario(summaries: Sequence[RunSummary], edits: Edits) -> bool:
+    """Whether the runs look like versions of one scenario: they have the same scenario name, or
+    so few differences that the text can name them all (``MAX_SETTINGS + 1``)."""
     return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
 
 
@@ -75,32 +84,41 @@ def in_words(
     wordings: Sequence[Settings] = (),
     effect: Effect | None = None,
 ) -> str:
-    """Returns the text of the comparison.
+    """Returns the text of the comparison. Its lines come in this order, and empty ones are dropped:
 
-    It has a line for each of: forks, the money that failed or was late, the differing settings,
-    their effect, the runs' openings, and the differing figures. ``names``, ``summaries`` and
-    ``wordings`` (formatters of settings) have one item for each run.
+    1. A warning for each run whose ledger forked.
+    2. The money that failed or was late.
+    3. The differing settings: "Changed: the start of fault 1 (crash) from 6 s to 9 s."
+    4. The change's effect on halts of the service, and the losses that occur even without faults.
+    5. What happened in the first run, and in the second if that is a changed version of the first.
+    6. The differing figures: "a: 8 s was the longest that a user waited; b: 2 s was …".
+
+    ``names``, ``summaries`` and ``wordings`` have one item for each run. A run's item in
+    ``wordings`` puts its settings into words. ``settings`` is as in ``change_between``, and
+    ``effect`` is the result of that function.
     """
     wordings = wordings or [Settings()] * len(names)
     edits = edits_of(settings)
     is_change = effect is not None
     money = money_result(names, summaries, effect)
+    # ``headline`` is like "the ledger forked at block 7", and ``scope`` like "on branch A".
     lines = [
         f"{name}: {headline(run.fork)}, and its figures were measured {scope(run.fork)}."
         for name, run in zip(names, summaries, strict=True)
         if run.fork
     ]
     lines.append(money)
-    if _is_related(summaries, edits):
+    if _is_one_scenario(summaries, edits):
         changes = describe(edits, names, wordings, is_change=is_change)
         lines.append(sentences(changes or [_same_settings(summaries)]))
         if effect:
             lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
             lines.append(losses_without_faults(names, summaries, effect))
-        lines += _openings(names, summaries, wordings, is_change=is_change)
+        lines += _what_happened(names, summaries, wordings, is_change=is_change)
     else:
         lines.append("These are runs of different scenarios.")
     if contrasts := list(_contrasts(summaries)):
+        # Regroup the phrases by run, so that each run's name is followed by all its figures.
         runs = zip(names, *contrasts, strict=True)
         lines.append("; ".join(f"{name}: {', '.join(parts)}" for name, *parts in runs) + ".")
     elif not money:
@@ -108,28 +126,33 @@ def in_words(
     return "\n".join(filter(None, lines))
 
 
-def _openings(
+def _what_happened(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
     wordings: Sequence[Settings],
     *,
     is_change: bool,
 ) -> Iterator[str]:
-    """Yields the opening and the faults of the first run. With ``is_change``, the second run
-    repeats the first with other settings, and is described too."""
+    """Yields a line that tells what happened in the first run, and lists that run's faults.
+
+    If the second run repeats the first with other settings (``is_change``), it gets such a line
+    too. Otherwise, a first run in which no fault had an effect gets no line.
+    """
     for index in range(2 if is_change else 1):
         summary = summaries[index]
-        if summary.schedule:  # a run without ledger and clients, which has no opening
+        # Such a run replayed a list of consensus events. It had no ledger or users to tell about.
+        if summary.schedule:
             yield f"{names[index]}: {sentences(['the protocol ran alone', verdict(summary)])}"
             continue
         if summary.effective_faults or is_change:
+            # ``overview.opening`` is the first few sentences of the run's own summary.
             overview = overview_of(summary, names=Names(summary, wordings[index].parties))
             faults = overview.timeline.fault_texts(MAX_NAMED) if overview.timeline else ()
             listing = f" Faults: {'; '.join(faults)}." if faults else ""
             yield f"{names[index]}: {overview.opening}{listing}"
 
 
-def _safety(summary: RunSummary) -> str:
+def _safety_phrase(summary: RunSummary) -> str:
     return (
         "safety was violated"
         if "safety" in outcome_of(summary).violated
@@ -138,23 +161,31 @@ def _safety(summary: RunSummary) -> str:
 
 
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """Yields a list with one phrase per run for each aspect in which the runs differ: the parties'
-    final holdings, or a measured figure. A violation of safety is mentioned even if all runs have
-    it."""
+    """Yields each aspect in which the runs differ, as a list with one phrase for each run.
+
+    An example is ``["8 s was the longest that a user waited", "2 s was the longest that …"]``.
+    """
+    # First, whether each run's books are right. ``holdings`` gives a phrase such as "no money was
+    # misplaced". Differing phrases are shown if all runs count the same kinds of settlement
+    # (``has_like_money``) and no settlement failed. Failures have their own line in the text.
     has_failures = any(run.money.count("failed") for run in summaries)
     is_comparable = has_like_money(summaries) and not has_failures
-    states = [holdings(run) if run.has_assets else _safety(run) for run in summaries]
+    verdicts = [holdings(run) if run.has_assets else _safety_phrase(run) for run in summaries]
     is_unsafe = any("safety" in outcome_of(run).violated for run in summaries)
-    if is_unsafe or (is_comparable and len(set(states)) > 1):
-        yield states
+    # A violation of safety is always shown, even if all runs have it.
+    if is_unsafe or (is_comparable and len(set(verdicts)) > 1):
+        yield verdicts
+    # Then the measured figures, such as the time without service.
     measured = [summary.measured for summary in summaries]
     has_money = any(run.money.totals for run in summaries)
     for name in METRICS_BESIDES_MONEY if has_money else METRICS:
         metric = METRICS[name]
+        # ``metric.plain`` is the figure's wording for lay readers. Figures without it are skipped.
         if metric.plain and all(name in by_name for by_name in measured):
             figures = [by_name[name] for by_name in measured]
             values = [figure.value for figure in figures]
             spread = max(values) - min(values)
+            # The figures must differ as printed, and durations must also differ noticeably.
             if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 

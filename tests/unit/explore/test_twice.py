@@ -19,7 +19,7 @@ from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from chainsim.explore.sweep.terminal import _sweep
+from chainsim.explore.sweep.terminal import _render_sweep
 from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import COMMIT_BUG, QUICK, a_job, facts
@@ -132,7 +132,7 @@ def test_a_digest_mismatch_is_not_offered_for_shrinking_and_names_no_faults() ->
     done.groups[0].run_dir = "runs/timed"
     console = Console(width=200)
     with console.capture() as printed:
-        console.print(_sweep(done, "chainsim", "", ""))
+        console.print(_render_sweep(done, "chainsim", "", ""))
     assert "first with seed 0 (run twice)" in printed.get()
     assert "repeat this sweep with --twice" in printed.get()
     assert "runs/timed" not in printed.get()

@@ -1,12 +1,14 @@
-"""Plans the *grid* of outages that ``chainsim stress`` runs: every target at every start time.
+"""Plans the outages that ``chainsim stress`` simulates: every target at every start time.
 
-A *target* is what goes down, such as a city or a bank. The user's ``--vary`` settings repeat the
-grid. Some of them choose the *day* whose business is tested. The others are *remedies*, such as a
-later close of business, which the test compares.
+A *target* is what goes down, such as a city or a bank. With three banks and a start at every hour
+from 09:00 to 16:00, this grid has 24 outages. Each outage is simulated in a run of its own.
 
-A *case* is one remedy on one day, and its *market* is its scenario without faults. A ``Point`` is a
-tuple of ``PATH=VALUE`` overrides. After the grid, a search for the worst outage tries further
-starts, through ``OutageGrid.moved``.
+The option ``--vary`` repeats the grid with other settings. Some settings choose the day whose
+business is tested, such as its date. The others form a *remedy*, such as a later close of business.
+A *case* is one remedy on one day. The remedies of a day get the same start times, so that they can
+be compared fairly.
+
+After the grid has run, a search for the worst outage tries more starts, with ``OutageGrid.moved``.
 """
 
 from __future__ import annotations
@@ -49,10 +51,11 @@ from scenarios.syntax.overrides import for_shell
 from scenarios.values.units import MINUTE_US, UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
+"""Loads the user's scenario with overrides. A ``Point`` is a tuple of ``PATH=VALUE`` texts."""
 
 RECOVERY_US: Final = 30 * MINUTE_US
-"""The time for which a run must go on after an outage. What still waits at the end of a run counts
-as failed, so a run that ends too early would invent failures."""
+"""The time for which a run must go on after an outage. A payment that still waits at the end of a
+run counts as failed, so a run that ends too early would invent failures."""
 _SHORT_CRASH: Final = 'faults=[{kind="crash",for="5s"}]'
 OTHER_TESTS: Final = (
     f"Use run --vary instead, as in: --set {for_shell(_SHORT_CRASH)} "
@@ -71,129 +74,166 @@ TOO_MANY: Final = (
 
 
 def latest_start_us(duration_us: int, length_us: int) -> int:
-    """The last start that leaves a run the time to recover."""
+    """The latest time at which an outage can start, and still leave the run time to recover."""
     return duration_us - length_us - RECOVERY_US
 
 
 class OutageGrid:
-    """The runs of one test. Raises ``Refused`` if the scenario or an option doesn't allow any."""
+    """The planned outages of one stress test, in ``outages``.
+
+    The constructor raises ``Refused`` if the scenario or the options make the test impossible.
+    """
 
     def __init__(
         self, load: Load, varied: Varied, targets: Sequence[str], length_us: int, step_us: int
     ) -> None:
-        """``load`` applies overrides to the user's scenario. No ``targets`` means the default."""
+        """Plan outages that last ``length_us``, with a start every ``step_us`` of opening hours.
+
+        ``varied`` has the path and the values of each ``--vary``. ``targets`` has the user's
+        ``--targets``; if it is empty, default targets are chosen.
+        """
         self.length_us: Final = length_us
         self.overrides: Point = (
             f'faults=[{{kind="crash",for="{show_duration(length_us)}"}}]',
             "expect.sometimes=[]",
             BESIDE,
         )
-        """The overrides that all runs have."""
+        """The overrides that all runs share. They replace the scenario's faults with one crash,
+        drop its demands that certain events occur, and ask for a comparison with the run without
+        faults (``BESIDE``). Each outage adds the target and the start of the crash."""
         self.notes: Final[list[str]] = []
         """Sentences on the choices that were made for the user."""
         self.gaps: Final[list[str]] = []
         """Sentences on outages that were left out, which a reader of the findings must know."""
         self.has_pairs = False
-        markets = {case: _market(load, case) for case in _combinations(varied)}
+        """Whether the user also asked for outages of two institutions at once; see ``pairs``."""
+        # Load each case's scenario. A case is a ``PlannedOutage`` that has no target or start yet.
+        scenarios = {case: _load_case(load, case) for case in _cases(varied)}
 
+        # Choose the start times of each day, from the scenarios of all its remedies.
         days: dict[Point, list[Scenario]] = {}
-        for case, market in markets.items():
-            days.setdefault(case.day, []).append(market)
-        starts = {
-            day: self._shared_starts_us(day_markets, step_us) for day, day_markets in days.items()
-        }
+        for case, scenario in scenarios.items():
+            days.setdefault(case.day, []).append(scenario)
+        starts = {day: self._shared_starts_us(same_day, step_us) for day, same_day in days.items()}
+        # A late outage may not be over when the scenario ends, so the runs may have to be longer.
+        # Ideally, they leave room for an outage at the last transaction, which the search for the
+        # worst outage may try. The second choice is room for the grid's last start only. If both
+        # extensions would add transactions to the runs, the runs keep their length.
         last_of_grid_us = max(map(max, starts.values()))
-        last_us = {case: self._last_business_us(market) for case, market in markets.items()}
-        # Lengthen the runs so that every start of the later search fits. If that would change the
-        # business in them, fit only the grid's starts, or else leave the runs as they are.
-        self._markets: Final = (
-            self._lengthened(load, markets, max(last_of_grid_us, *last_us.values()))
-            or self._lengthened(load, markets, last_of_grid_us)
-            or markets
+        last_us = {case: self._last_business_us(scenario) for case, scenario in scenarios.items()}
+        self._by_case: Final = (
+            self._lengthened(load, scenarios, max(last_of_grid_us, *last_us.values()))
+            or self._lengthened(load, scenarios, last_of_grid_us)
+            or scenarios
         )
 
         self.outages: Final[list[PlannedOutage]] = []
-        for case, market in self._markets.items():
-            selectors = self._selectors(market, targets)
-            times_us = self._fitting(market, starts[case.day], last_us[case])
+        # Combine each case's targets with its start times. A selector is the text that names a
+        # target, such as "city:nairobi". A moment is a start as a date and a time of day.
+        for case, scenario in self._by_case.items():
+            selectors = self._selectors(scenario, targets)
+            times_us = self._starts_that_fit(scenario, starts[case.day], last_us[case])
             if len(self.outages) + len(selectors) * len(times_us) > MAX_GRID:
                 raise Refused(TOO_MANY)
-            moments = list(filter(None, map(clock_of(market).moment, times_us)))
+            moments = list(filter(None, map(clock_of(scenario).moment, times_us)))
             for selector, moment in product(selectors, moments):
                 self.outages.append(replace(case, target=(selector,), starts=(moment,)))
 
     def moved(self, outage: PlannedOutage, start_us: int) -> PlannedOutage | None:
-        """The same outage with another start; None if that is too late for its case's run."""
-        # An outage must not end exactly at the close of business. Remedies are compared over the
-        # same starts, so the start must avoid the close of every remedy.
-        same_day = [market for case, market in self._markets.items() if case.day == outage.day]
-        for market in same_day if len(same_day) > 1 else ():
-            start_us = clear_of_close(market, start_us, self.length_us)
-        market = self._markets[PlannedOutage(day=outage.day, remedy=outage.remedy)]
-        moment = clock_of(market).moment(start_us)
-        if moment is None or start_us > latest_start_us(market.duration, self.length_us):
+        """Return ``outage`` with another start, or None if the run would end too soon after it."""
+        # An outage that ends exactly at the close of business makes payments late by a second. Any
+        # remedy would cure that, and look far better than it is. So where remedies are compared,
+        # ``clear_of_close`` starts such an outage a minute earlier, for each remedy's close.
+        same_day = [scenario for case, scenario in self._by_case.items() if case.day == outage.day]
+        if len(same_day) > 1:
+            for scenario in same_day:
+                start_us = clear_of_close(scenario, start_us, self.length_us)
+        scenario = self._by_case[PlannedOutage(day=outage.day, remedy=outage.remedy)]
+        moment = clock_of(scenario).moment(start_us)
+        if moment is None or start_us > latest_start_us(scenario.duration, self.length_us):
             return None
         return replace(outage, starts=(moment,))
 
     def pairs(self, institutions: Sequence[Target]) -> list[PlannedOutage]:
-        """Outages of two institutions at once, for each pair among the first ``PAIRED`` of
-        ``institutions``, which are sorted with the most critical first."""
+        """Return outages in which two institutions are down together.
+
+        ``institutions`` is sorted with the most harmful first, and only the first ``PAIRED`` are
+        used. If the grid has bank A down at 10:00, and also bank B, the result has both down then.
+        """
         known = set(self.outages)
         outages = []
-        for one, other in combinations(institutions[:PAIRED], 2):
+        for first, second in combinations(institutions[:PAIRED], 2):
             for outage in self.outages:
-                # Under some settings, one of the two doesn't exist.
-                if outage.target == one and replace(outage, target=other) in known:
-                    outages.append(replace(outage, target=one + other))
+                # A case may lack one of the two institutions, and then gets no such pair.
+                if outage.target == first and replace(outage, target=second) in known:
+                    outages.append(replace(outage, target=first + second))  # targets are tuples
         return outages
 
-    def _starts_us(self, market: Scenario, step_us: int) -> list[int]:
-        """One market's regular starts, plus any that are needed to hit its auctions and closes."""
+    def _starts_us(self, scenario: Scenario, step_us: int) -> list[int]:
+        """Return one scenario's start times: one every ``step_us`` while the market is open.
+
+        Short outages at these times could all miss an auction or the close of business. For each
+        such event that they miss, a start is added whose outage hits the event.
+        """
         try:
-            regular = starts_us(EVERY + show_duration(step_us), market)
+            regular = starts_us(EVERY + show_duration(step_us), scenario)
         except UnitError:
-            raise Refused(f"{market.name} ends before its market opens; raise duration") from None
+            raise Refused(f"{scenario.name} ends before its market opens; raise duration") from None
         except Refused:
             raise Refused(TOO_MANY) from None
-        times = [*auction_times(market), *closes(market)]
+        times = [*auction_times(scenario), *closes(scenario)]
         return with_covering_starts(regular, self.length_us, times)
 
-    def _shared_starts_us(self, markets: Sequence[Scenario], step_us: int) -> list[int]:
-        """The starts of one day. Remedies share them, to be compared over the same outages."""
+    def _shared_starts_us(self, scenarios: Sequence[Scenario], step_us: int) -> list[int]:
+        """Return the start times of one day. ``scenarios`` has that day under each remedy.
+
+        Every remedy gets the starts of all the others. Suppose that one closes at 17:00 and another
+        at 18:00. The later close helps if an outage ends between these times, so such an outage is
+        added if it is missing. An outage that would end exactly at a close starts a minute earlier
+        (``clear_of_close``); ``moved`` says why.
+        """
         length_us = self.length_us
-        starts_us = [at_us for market in markets for at_us in self._starts_us(market, step_us)]
-        # Remedies may close at different times. No outage may end exactly at a close, and some must
-        # end between two remedies' closes, where the later close makes a difference.
-        if len(markets) > 1:
-            for market in markets:
-                starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
-                times = between_closes(markets[0], market, length_us)
+        starts_us = [us for scenario in scenarios for us in self._starts_us(scenario, step_us)]
+        if len(scenarios) > 1:
+            for scenario in scenarios:
+                starts_us = [clear_of_close(scenario, at_us, length_us) for at_us in starts_us]
+                times = between_closes(scenarios[0], scenario, length_us)
                 starts_us = with_covering_starts(starts_us, length_us, times)
-            for market in markets:  # an added outage may end at a third setting's close
-                starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
+            # An outage that was added for two remedies may end exactly at a third remedy's close.
+            for scenario in scenarios:
+                starts_us = [clear_of_close(scenario, at_us, length_us) for at_us in starts_us]
         return sorted(set(starts_us))
 
-    def _last_business_us(self, market: Scenario) -> int:
-        """The time of the last business, which is the latest start that the search may try. It is
-        0 if the run is long enough for any start in opening hours."""
-        *_, (_, open_until_us) = open_periods(market, 0, market.duration)
-        if open_until_us <= latest_start_us(market.duration, self.length_us):
+    def _last_business_us(self, scenario: Scenario) -> int:
+        """Return the latest start for which the run may need to be extended.
+
+        That is the time of the last planned transaction, or the market's last close if that is
+        earlier. The result is 0 if the run already has room for any outage in opening hours.
+        """
+        # The periods are (opening, close), and ``business_of`` lists (time, transaction).
+        *_, (_, open_until_us) = open_periods(scenario, 0, scenario.duration)
+        if open_until_us <= latest_start_us(scenario.duration, self.length_us):
             return 0
-        return min(open_until_us, max((at_us for at_us, _ in business_of(market)), default=0))
+        return min(open_until_us, max((at_us for at_us, _ in business_of(scenario)), default=0))
 
     def _lengthened(
-        self, load: Load, markets: Mapping[PlannedOutage, Scenario], last_start_us: int
+        self, load: Load, scenarios: Mapping[PlannedOutage, Scenario], last_start_us: int
     ) -> Mapping[PlannedOutage, Scenario] | None:
-        """The markets, lengthened if needed so that an outage from ``last_start_us`` can end. None
-        if a longer run would contain more transactions, which would change the test."""
+        """Return the scenarios, extended so that an outage at ``last_start_us`` fits into them.
+
+        An outage of 2 h that starts at 16:00 needs a run until 18:30, recovery included. A shorter
+        run is extended, which is recorded in ``overrides`` and ``notes``. Returns None if the
+        longer scenario can't be loaded, or has other transactions and so would be another test.
+        """
         needed_us = last_start_us + self.length_us + RECOVERY_US
-        durations_us = {market.duration for market in markets.values()}
+        durations_us = {scenario.duration for scenario in scenarios.values()}
+        # The cases differ in duration, which one override would undo, or they are long enough.
         if len(durations_us) > 1 or min(durations_us) >= needed_us:
-            return markets
+            return scenarios
         override = f"duration={show_duration(needed_us)}"
         with suppress(Refused):
-            longer = {case: _market(load, case, override) for case in markets}
-            if all(business_of(longer[case]) == business_of(markets[case]) for case in markets):
+            longer = {case: _load_case(load, case, override) for case in scenarios}
+            if all(business_of(longer[case]) == business_of(scenarios[case]) for case in scenarios):
                 self.overrides += (override,)
                 extra = long_duration(needed_us - min(durations_us))
                 self.notes.append(
@@ -202,68 +242,89 @@ class OutageGrid:
                 return longer
         return None
 
-    def _fitting(self, market: Scenario, times_us: Sequence[int], last_us: int) -> list[int]:
-        """The starts whose outage ends in time. ``last_us`` is the last that the search needs."""
-        clock = clock_of(market)
-        latest_us = latest_start_us(market.duration, self.length_us)
+    def _starts_that_fit(
+        self, scenario: Scenario, times_us: Sequence[int], last_business_us: int
+    ) -> list[int]:
+        """Return those of the starts ``times_us`` that leave the run time to recover.
+
+        If a start or ``last_business_us`` is too late for that, ``gaps`` tells the user that late
+        outages were not tested. Raises ``Refused`` if every start is too late.
+        """
+        clock = clock_of(scenario)
+        latest_us = latest_start_us(scenario.duration, self.length_us)
         fitting = [at_us for at_us in times_us if at_us <= latest_us]
         if not fitting:
             raise Refused(
                 f"an outage of {long_duration(self.length_us)} would not end "
                 f"{long_duration(RECOVERY_US)} before the run does, at "
-                f"{clock.at(market.duration)}; "
+                f"{clock.at(scenario.duration)}; "
                 "shorten --for, or raise the scenario's duration"
             )
-        if max(last_us, *times_us) > latest_us:
+        if max(last_business_us, *times_us) > latest_us:
             self.gaps.append(
                 f"Outages that start after {clock.at(latest_us)} were not tested, because the "
                 "scenario ends too soon after them."
             )
         return fitting
 
-    def _selectors(self, market: Scenario, words: Sequence[str]) -> list[str]:
-        """The targets that the user's ``words`` name. The default is each city, each party, the
-        nodes that relay parties' requests, and any validator that is the only allowed leader."""
-        if not words:
+    def _selectors(self, scenario: Scenario, requested: Sequence[str]) -> list[str]:
+        """Return the names of the targets to take down in one scenario.
+
+        ``requested`` has the words of ``--targets``. A word is a single target, such as "bank-a",
+        or a kind: "city" stands for every city. The word "pairs" asks for pairs of institutions.
+        """
+        # By default, test each city and each party (a participant of the market, such as a bank).
+        if not requested:
             kinds = ["city", "party"]
-            if not stated_cities(market):
+            if not stated_cities(scenario):
                 self.notes.append("The scenario states no city, so no city is tested.")
                 kinds = ["party"]
-            entry_nodes = default_entry_nodes(market, self._markets.values())
-            leaders = sole_leaders(market, self._markets.values())
-            return list(dict.fromkeys((*selectors_of(market, kinds), *entry_nodes, *leaders)))
-        selectors = selectors_of(market, words)
-        if any(is_pairs(market, word) for word in words):
+            # Also test the nodes that relay parties' requests, and a validator that is the only one
+            # allowed to lead. A node with such a role in any case is tested in all cases.
+            entry_nodes = default_entry_nodes(scenario, self._by_case.values())
+            leaders = sole_leaders(scenario, self._by_case.values())
+            return list(dict.fromkeys((*selectors_of(scenario, kinds), *entry_nodes, *leaders)))
+        selectors = selectors_of(scenario, requested)
+        if any(is_pairs(scenario, word) for word in requested):
             self.has_pairs = True
             # Pairs are formed from the institutions whose single outages do the most harm. So if
             # the user lists fewer than two institutions, test every party singly too.
             if sum(PlannedOutage(target=(selector,)).is_institution for selector in selectors) < 2:
-                selectors = selectors_of(market, [*words, "party"])
-        self.gaps.extend(untested_halves(market, words, selectors))
+                selectors = selectors_of(scenario, [*requested, "party"])
+        # A bank may run both a validator and its own system. Say so if only one of them is tested.
+        self.gaps.extend(untested_halves(scenario, requested, selectors))
         return selectors
 
 
-def _combinations(varied: Varied) -> Iterator[PlannedOutage]:
-    """Yield each case, as an outage without target and start. Remedies are combined in all ways.
-    The settings of the day, such as its date and its log, advance together instead."""
-    days = [(path, values) for path, values in varied if DAY_PATH.fullmatch(path)]
-    remedies = [setting for setting in varied if setting not in days]
-    if len({len(values) for _, values in days}) > 1:
-        paths = " and ".join(path for path, _ in days)
+def _cases(varied: Varied) -> Iterator[PlannedOutage]:
+    """Yield each case, as a ``PlannedOutage`` that has no target or start yet.
+
+    The settings that choose the day (``DAY_PATH``) go together: the first date with the first log
+    of payments, the second date with the second log. All other settings are combined in every way.
+    So two dates, two logs and ``validators=4,5`` make two days and two remedies, or four cases.
+    """
+    day_settings = [(path, values) for path, values in varied if DAY_PATH.fullmatch(path)]
+    remedies = [setting for setting in varied if setting not in day_settings]
+    if len({len(values) for _, values in day_settings}) > 1:
+        paths = " and ".join(path for path, _ in day_settings)
         raise Refused(f"--vary: {paths} choose the day together; give each one value for each day")
-    columns = [[f"{path}={value}" for value in values] for path, values in days]
+    columns = [[f"{path}={value}" for value in values] for path, values in day_settings]
+    # If no setting chooses the day, there is a single day, which needs no overrides: ``()``.
     for remedy, day in product(grid(remedies), list(zip(*columns, strict=True)) or [()]):
         yield PlannedOutage(remedy=remedy, day=day)
 
 
-def _market(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
+def _load_case(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
+    """Load a case's scenario without its faults. Raises ``Refused`` if it can't be
+    stress-tested."""
     try:
-        market = load((*overrides, *case.settings, *WITHOUT_FAULTS))
+        scenario = load((*overrides, *case.settings, *WITHOUT_FAULTS))
     except Refused as error:
         raise Refused(f"{error}\n{SEVERAL_DAYS}") if case.day else error from None
-    if not has_assets(market):
-        raise Refused(f"{market.name} has no assets that an outage could hold up. {OTHER_TESTS}")
-    if not has_real_days(market):
-        problem = f'stress needs real days (calendar.day = "24h"), which {market.name} lacks'
+    if not has_assets(scenario):
+        raise Refused(f"{scenario.name} has no assets that an outage could hold up. {OTHER_TESTS}")
+    # A scenario may compress a business day into seconds. An outage of hours makes no sense there.
+    if not has_real_days(scenario):
+        problem = f'stress needs real days (calendar.day = "24h"), which {scenario.name} lacks'
         raise Refused(f"{problem}. {OTHER_TESTS}")
-    return market
+    return scenario
