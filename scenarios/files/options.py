@@ -1,11 +1,15 @@
-"""The options with which a scenario names a data file, and the errors that suggest one.
+"""The options that tell a scenario how to read a data file, and the error that asks for an option.
 
-``FileTable`` has the options as users write them, and ``Reading`` adds what a file's reader must
-know of the scenario. A *log* is a file of payments or trades with their times.
+A scenario can take balances, payments, latencies or holidays from a user's CSV file or workbook.
+Usually the file's name is enough. If the file is ambiguous, the user adds options, as in
+``{ file = "payments.csv", decimal = "," }``. ``FileTable`` has these options as users write them.
+``Reading`` adds the facts about the scenario that the file's reader needs, such as its currencies.
 
-If a file is ambiguous, its reader raises ``OptionNeeded``: a *question* that shows the option to
-add. The user should get all questions at once, not one for each attempt. So the file is then read
-again with example answers, to see what else it raises. Such a read is a *trial*.
+A reader that meets an ambiguity raises ``OptionNeeded``, a *question* that shows the option to add.
+The user should get all questions at once, not one for each attempt. So the file is then read again
+with example answers, to see which further questions come up. Such a read is a *trial*.
+
+A *log* is a file of payments or trades with their times.
 """
 
 from __future__ import annotations
@@ -33,15 +37,21 @@ from scenarios.syntax.earlier_amounts import EarlierReading
 OPEN: Final = "?"
 """The placeholder for a value that the user has yet to fill in."""
 IGNORE: Final = "ignore"
+"""In the option ``meanings``: leaves a column out."""
 REST: Final = "*"
-"""Stands for all the columns that are neither recognised nor named by an option."""
+"""In place of a header: all the columns that are neither recognised nor named by an option."""
 URGENT_IF: Final = "urgent if "
+"""In the option ``meanings``: ``"urgent if H"`` says that an H in this column marks an urgent
+payment."""
 SECOND_ID: Final = "second id"
 """The field for a second column of ids, such as a bank's BIC beside its national code."""
 MAX_YEARS: Final = 200
-"""The maximum distance of a date in a file from the run."""
+"""A date in a file that is this many years from the simulated dates is taken to be misread."""
 
 
+# The docstrings of the options are published in the users' manual. In them, a "field" is an item
+# that a reader looks for, such as ``amount`` or ``owner``, and a "series" is an issue of
+# securities.
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A data file with parsing options. For most files, the name alone is enough."""
 
@@ -50,8 +60,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     or four times as much if it is a text file of latencies. A log may have 1,000,000 rows and 256
     MB as text, and 100,000 rows below the header in a workbook."""
     text: str | None = None
-    """The table itself, as inline CSV; ``file`` is then only a label. The API passes a DataFrame
-    so."""
+    """The table itself, as inline CSV; ``file`` is then only a label. The Python API uses this
+    option to pass a DataFrame."""
     sheet: str | None = None
     """The worksheet to read, including its hidden rows. Left out: the visible one with the required
     columns."""
@@ -69,10 +79,10 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """Whether latencies are one-way or round-trip, if the header doesn't say."""
     timezone: str | None = None
     """The market's time zone, like ``"Europe/Berlin"`` or ``"+05:00"``. In a log, times in another
-    zone are converted, and those without a zone are local; without this option, all times must be
-    in one zone, and are taken as written. In iCalendar, whole days from midnight UTC keep their
-    dates; without this option, each event's own zone counts, and events in UTC use the calendar's
-    zone."""
+    zone are converted to it, and times without a zone are local. Without this option, all times of
+    a log must be in one zone, and are taken as written. In iCalendar, an event that lasts whole
+    days from midnight UTC keeps its dates. Without this option, each event is read in its own zone,
+    and an event in UTC is read in the calendar's zone."""
     closed: tuple[str, ...] = ()
     """For iCalendar: events with one of these phrases in their title, description or categories
     close the market."""
@@ -82,10 +92,11 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     time_format: str | None = None
     """For a log: a ``strptime`` format like "%H%M%S", or "unix", "unix-ms" or "unix-us"."""
     negative: Literal["debit", "credit", "ignore"] | None = None
-    """For a log with negative amounts. ``debit``: ``from`` pays the negative amounts and receives
-    the positive ones. ``credit``: the reverse. ``ignore``: the parties' columns or the column
-    ``side`` give the direction. Rows with securities can't use ``debit`` or ``credit``. Amounts
-    such as ``-5``, ``(5)``, ``5.00-`` or ``5 Dr`` need this option."""
+    """For a log with negative amounts: what the sign means. With ``debit``, the party in the column
+    ``from`` pays a negative amount and receives a positive one. With ``credit``, it is the reverse.
+    With ``ignore``, the parties' columns or the column ``side`` give the direction. Rows with
+    securities can't use ``debit`` or ``credit``. Amounts such as ``-5``, ``(5)``, ``5.00-`` or
+    ``5 Dr`` need this option."""
     weekends: Literal["monday", "next-business-day"] | None = None
     """For a log: ``monday`` moves the rows of a weekend to 00:00 on the first day after it, and
     ``next-business-day`` also avoids holidays. Settlement dates move likewise."""
@@ -96,25 +107,27 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     units: dict[str, str] = {}
     """The unit of each field, like ``{ amount = "EUR million" }``. ``"ones"`` means unscaled, and
     ``"5000"`` reads 3 as three bonds of 5,000 each. Prices and rates take ``"%"``, ``"fraction"``,
-    ``"bp"``, ``"per 1000"`` or ``"per unit"``. Name a token here, in the cell or in a currency
-    column, but not in a header or title. In a list of participants, the key is the column's header:
-    ``{ Reserves = "million" }``. A shared sign, such as ``$`` or ``kr``, means the currency that
-    the file states, or else the scenario's only one with that sign. A title may say "in millions"
-    in an unknown language, so a file with a title but no scale gets a warning until this option is
-    set."""
+    ``"bp"``, ``"per 1000"`` or ``"per unit"``. If the amounts are in a token, name the token here,
+    in each cell or in a currency column, but not in a header or title. In a list of participants,
+    the key is the column's header: ``{ Reserves = "million" }``. A sign that several currencies
+    use, such as ``$`` or ``kr``, means the currency that the file states. If the file states none,
+    it means the scenario's only currency with that sign. A file with a title but no scale gets a
+    warning until this option is set, because the title may say "in millions" in an unknown
+    language."""
     defaults: dict[str, str] = {}
     """The value of a field whose column is missing or empty, like ``{ custodian = "bank-a" }``."""
     names: dict[str, str] = {}
-    """The scenario's id for a name in the file, like ``{ "Habib Bank" = "bank-a" }``. It also joins
-    two spellings of an undeclared name, which otherwise become two parties, with a warning."""
+    """The scenario's id for a name in the file, like ``{ "Habib Bank" = "bank-a" }``. Use it also
+    if the file has two spellings for a party that the scenario doesn't declare. Otherwise they
+    become two parties, with a warning."""
     where: dict[str, str] = {}
     """Reads only the rows with these cells, by header, like ``{ Tenor = "3-Month" }``. Letter case
     and spaces don't count, and ``"A|B"`` selects both values. The key ``section`` selects the rows
-    under a heading. If it filters by a column of cities or countries, map that column too, as in
-    ``meanings = { City = "city" }`` or ``columns = { country = "Country" }``."""
+    under a heading. If you filter by a column of cities or countries, also say what that column
+    holds, as in ``meanings = { City = "city" }`` or ``columns = { country = "Country" }``."""
     blanks: Literal["repeat", "empty"] | None = None
-    """``repeat``: ``where`` reads an empty cell as the value above it, as if merged. ``empty``
-    turns this off."""
+    """How ``where`` reads an empty cell. With ``repeat``, the cell has the value above it, as if
+    the two were merged. With ``empty``, it stays empty."""
     ignore: tuple[str, ...] = ()
     """The headers of columns to leave out."""
     skip: tuple[int | str, ...] = ()
@@ -139,8 +152,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     that value. A column without a header is called like ``"column 3"``. In a list of participants,
     a column can also hold a currency or a series."""
     lines: dict[str, Literal["total", "record"]] = {}
-    """Whether a row that may be a total is a ``total`` or an ordinary ``record``, by line: ``{ 14 =
-    "total" }``."""
+    """For a row that looks like the sum of other rows: whether it is a ``total``, which is left
+    out, or an ordinary ``record``. The key is the line number: ``{ 14 = "total" }``."""
     urgent: tuple[str | int, ...] = ()
     """For a log: the values in the column ``priority`` that mark an urgent payment."""
     ends: Literal["inclusive", "exclusive"] | None = None
@@ -157,42 +170,48 @@ OF_TABLES: Final = (
     "sheet", "encoding", "header", "skip", "ignore", "where", "blanks", "columns", "defaults",
     "unreadable", "meanings", "lines",
 )  # fmt: skip
-"""The options that every kind of table takes."""
+"""The options that apply to every kind of table, whatever it holds."""
 
 
 class Reading(FileTable, frozen=True, kw_only=True):
     """A data file's options, plus the scenario's currencies and names needed to read it."""
 
     currencies: dict[str, str]
-    """The currency of each of the scenario's assets; under "", the home currency."""
+    """The id of each of the scenario's assets -> its currency. The key "" gives the scenario's main
+    currency."""
     minor_codes: frozenset[str] = frozenset()
-    """The ISO codes whose amounts the scenario writes in minor units."""
+    """The currencies whose amounts the scenario writes in minor units, such as cents."""
     first_rules: bool = False
-    """Whether every asset has two decimals, as under version 1 of the ledger's rules."""
+    """Whether the scenario uses version 1 of the ledger's rules, where every asset has two
+    decimals."""
     decimals: dict[str, int] = {}
-    """The decimal places of the scenario's tokens."""
+    """The id of each token -> the decimal places of its amounts."""
     series_places: dict[str, int] = {}
-    """The decimal places of the scenario's series."""
+    """The id of each series, such as a bond -> the decimal places of its quantities."""
     directory: Directory = msgspec.field(default_factory=lambda: Directory({}))
     """The scenario's parties and series, by which names in the file are resolved."""
     parent: dict[str, Any] = {}
-    """The unvalidated table that names the file, such as an auction."""
+    """The part of the scenario that names the file, such as an auction, as unvalidated TOML."""
     summary: FileSummary = msgspec.field(default_factory=lambda: FileSummary(file=""))
-    """Collects what was read, and the warnings."""
+    """Collects notes and warnings about the file, which the user sees after loading."""
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
+    """Collects the amounts that release 0.2.0 read differently, for a warning."""
+    # Each version of the scenario format (``schema``) turns more warnings into errors. The next
+    # four flags say which apply, so that a scenario in an older version still loads.
     is_strict: bool = False
-    """Whether ambiguities are errors rather than warnings. Each later version of the scenario
-    format (``schema``) is stricter; this begins with schema 2."""
+    """Whether ambiguities are errors rather than warnings (from schema 2 on)."""
     has_strict_units: bool = False
     """Whether ambiguous units and scales are errors too (from schema 3 on)."""
     has_strict_weights: bool = False
     """Whether a weight without a unit is an error too (from schema 4 on)."""
     has_strict_signs: bool = False
-    """Whether a letter that may be a scale or a currency is an error too (from schema 5 on)."""
+    """Whether a letter such as "K", which may mean thousands or be a currency's sign, is an error
+    too (from schema 5 on)."""
     metals: frozenset[str] = frozenset()
-    """The ids of the commodity series."""
+    """The ids of the series that stand for a commodity, such as gold."""
     has_stated_units: bool = False
-    """Whether a commodity states its unit. Only then is a word like "bags" read as one."""
+    """Whether any series of the scenario states its unit. Only then is a word in the file, like
+    "bags", read as a unit."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND
@@ -207,27 +226,42 @@ class Reading(FileTable, frozen=True, kw_only=True):
             raise FileError(f"the date {day} is centuries from the run, in {year}", line)
 
     def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
-        """Warn of an ambiguity that is never an error. ``remedy`` has the options that settle
-        it."""
+        """Warn of an ambiguity that is never an error, and show the options that would settle it.
+
+        The arguments are as for ``doubt``.
+        """
         self.summary.advise(f"line {line}: {cause}; {question}", remedy)
+        # A wrong encoding garbles names. Keep this warning, so that later errors can quote it.
         if "encoding" in remedy:
             self.summary.encoding_doubt = self.summary.warnings[-1]
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
-        """Report an ambiguity in the file: raise a question if it ``is_strict``, or else warn."""
+        """Report an ambiguity: raise ``OptionNeeded`` if ``is_strict`` is set, and otherwise warn.
+
+        ``cause`` says what is ambiguous. ``remedy`` has the options that would settle it, such as
+        ``units={"amount": "million"}``. ``question`` says when those options are right, such as "if
+        they are in millions". ``line`` is 0 if no single line is at fault.
+        """
         if self.is_strict:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
 
     def doubt_unit(self, cause: str, question: str, line: int, **remedy: Any) -> None:
-        """Like ``doubt``, for the unit or scale of a number; only ``has_strict_units`` raises."""
+        """Like ``doubt``, for the unit or scale of a number. Raises if ``has_strict_units`` is
+        set."""
         if self.has_strict_units:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
 
     def resolved(self) -> Reading:
-        """A copy with ``meanings`` and ``lines`` rewritten as the options that readers use:
-        ``columns``, ``ignore``, ``where`` and ``skip``.
+        """Return a copy in which ``meanings`` and ``lines`` are translated for the readers.
+
+        These two options are shorthand for others:
+
+        - ``meanings = { Nennwert = "amount" }`` becomes ``columns = { amount = "Nennwert" }``.
+        - ``meanings = { Branch = "ignore" }`` becomes ``ignore = ["Branch"]``.
+        - ``meanings = { Status = "only open" }`` becomes ``where = { Status = "open" }``.
+        - ``lines = { 14 = "total" }`` becomes ``skip = [14]``.
 
         Raises ``FileError`` if two columns have the same meaning.
         """
@@ -235,9 +269,12 @@ class Reading(FileTable, frozen=True, kw_only=True):
         urgent = self.urgent
         for header, answer in self.meanings.items():
             meaning = answer
+            # "urgent if H|U" makes this the column of priorities, in which H and U mean urgent.
             if answer.startswith(URGENT_IF):
                 meaning = "priority"
                 urgent += tuple(answer.removeprefix(URGENT_IF).split("|"))
+            # Another column holds the ids already. Ids are the only field that may have two
+            # columns.
             if meaning == "id" and columns.get(meaning, header) != header:
                 meaning = SECOND_ID
             if meaning == IGNORE:
@@ -247,6 +284,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
             elif columns.setdefault(meaning, header) != header:
                 text = f'both "{columns[meaning]}" and "{header}" are given as the {meaning}'
                 raise FileError(text, remedy=Remedy.OPTION)
+        # Skip the lines that are totals. TOML keys are strings, so "14" must become the number 14.
         totals = (
             int(n) if n.isdecimal() else n for n, kind in self.lines.items() if kind == "total"
         )
@@ -262,16 +300,22 @@ class Reading(FileTable, frozen=True, kw_only=True):
         )
 
     def assuming(self, answers: Mapping[str, Any]) -> Reading:
-        """A copy for a trial with example ``answers``. If an answer assigns a column or a field,
-        the previous assignments of that column and that field are dropped."""
+        """Return a copy with the options ``answers`` added, for a trial.
+
+        An answer overrules the user's choice of columns. Say that the user wrote
+        ``columns = { amount = "Value" }``, and the answer is ``meanings = { Nominal = "amount" }``.
+        The copy then reads the amounts from "Nominal" instead of "Value".
+        """
         given, answers = asdict(self.resolved()), answered(answers)
-        moved = (*answers.get("columns", {}).values(), *answers.get("meanings", ()))
-        fields = answers.get("meanings", {}).values()
+        # Drop each entry of ``columns`` whose header or field the answers assign anew.
+        new_headers = (*answers.get("columns", {}).values(), *answers.get("meanings", ()))
+        new_fields = answers.get("meanings", {}).values()
         given["columns"] = {
-            key: header
-            for key, header in given["columns"].items()
-            if header not in moved and key not in fields
+            field: header
+            for field, header in given["columns"].items()
+            if header not in new_headers and field not in new_fields
         }
+        # A unit in an answer extends the user's: "EUR" and "million" give "EUR million".
         return Reading(**merged(given, with_stated_units(answers, self.units))).resolved()
 
     @property
@@ -281,19 +325,23 @@ class Reading(FileTable, frozen=True, kw_only=True):
 
     @property
     def ignores_rest(self) -> bool:
-        """Whether the options leave out every column without a meaning."""
+        """Whether the option ``ignore`` has "*", which leaves out every unrecognised column."""
         return REST in self.ignore
 
     def ignores(self, header: str) -> bool:
-        """Whether the option ``ignore`` names a column."""
+        """Whether the option ``ignore`` names this header, apart from case, spaces and
+        punctuation."""
         return bool(self.ignore) and header_key(header) in _header_keys(self.ignore)
 
     def refuse_others(self, what: str, *effective: str) -> None:
-        """Raises ``FileError`` if an option is set that is not among the ``effective`` ones.
-        ``what`` names the kind of file, for the message."""
-        blank = FileTable(file=self.file, text=self.text)
+        """Raises ``FileError`` if the user has set an option that does nothing for this file.
+
+        ``effective`` names the options that do apply. ``what`` is the kind of file, for the
+        message.
+        """
+        defaults = FileTable(file=self.file, text=self.text)
         for name in FileTable.__struct_fields__:
-            if name not in effective and getattr(self, name) != getattr(blank, name):
+            if name not in effective and getattr(self, name) != getattr(defaults, name):
                 raise FileError(f"the option {name} has no effect on {what}", remedy=Remedy.OPTION)
 
 
@@ -303,7 +351,10 @@ def _header_keys(headers: tuple[str, ...]) -> frozenset[str]:
 
 
 class SkippedLines:
-    """The lines that the option ``skip`` names. Raises ``FileError`` for a malformed range."""
+    """The set of line numbers that the option ``skip`` leaves out, such as ``[14, "23-80"]``.
+
+    Raises ``FileError`` for a malformed range.
+    """
 
     def __init__(self, options: FileTable) -> None:
         self._single = {entry for entry in options.skip if isinstance(entry, int)}
@@ -319,35 +370,51 @@ class SkippedLines:
         self.last_start: Final = max(
             (*self._single, *(lines[0] for lines in self._ranges)), default=0
         )
+        """The highest line at which an entry begins, 23 in the example; 0 if there is no entry. The
+        loader refuses a ``skip`` that begins beyond the end of the file."""
 
     def __contains__(self, line: int) -> bool:
         return line in self._single or any(line in lines for lines in self._ranges)
 
 
 class OptionNeeded(FileError):
-    """An error that asks the user to set ``options`` for a file. Their values are examples, or "?".
+    """An error that asks the user to add ``options`` for a file.
 
-    The options are printed after the message, as in ", add dates = … beside the file". So the
-    message should end in the condition for adding them, such as "…; if the day comes first".
+    The value of each option is an example, or "?" if the user must fill it in.
+
+    The options are printed after the message, so the message should end in the condition for adding
+    them. With the message "…; if they are in millions" and ``units={"amount": "million"}``, the
+    user reads: …; if they are in millions, add units = { amount = "million" } beside the file.
     """
 
     def __init__(self, message: str, line: int = 0, column: int = 0, **options: Any) -> None:
+        # ``Remedy.STATED`` means that the message has its own advice, so no general advice is
+        # added.
         super().__init__(message, line, column, Remedy.STATED)
         self.options = options
         self.certain: dict[str, Any] = {}
-        """The options that are needed whatever the user answers."""
+        """The options that are needed whatever the user answers, such as ``header`` for a file
+        without one."""
         self.examples: list[dict[str, Any]] = [options]
-        """The answers with which trials look for further questions."""
+        """Possible answers, each a set of options. A trial reads the file with each of them, to
+        find further questions."""
         self.guesses: dict[str, str] = {}
-        """If a trial raised this question: the meanings of columns that the trial assumed."""
+        """If this question came up in a trial: the meanings of columns (header -> field) that the
+        trial assumed. The question may not apply if these guesses are wrong."""
         self.is_spurious = False
-        """Whether the question arose only because a trial read a sample of the rows."""
+        """Whether to hide the question from the user. A trial reads only a sample of a large file,
+        which changes the sums. So its questions about totals may be unfounded."""
         self.details: list[str] = []
-        """Further lines that help to choose, such as the values of columns."""
+        """Further lines for the message that help the user to answer, such as a column's values."""
 
 
 def answered(options: Mapping[str, Any], *, is_open: bool = False) -> dict[str, Any]:
-    """The options without their "?" entries or, with ``is_open``, only those entries."""
+    """Return the entries of ``options`` that the user has filled in, leaving out each "?".
+
+    With ``is_open``, return only the "?" entries instead. Tables and lists are filtered entry by
+    entry: ``{"meanings": {"A": "amount", "B": "?"}}`` gives ``{"meanings": {"A": "amount"}}``.
+    An option with no entries left is dropped.
+    """
     selected = {}
     for name, value in options.items():
         if isinstance(value, dict):
@@ -355,7 +422,7 @@ def answered(options: Mapping[str, Any], *, is_open: bool = False) -> dict[str, 
         elif isinstance(value, list):
             kept = [entry for entry in value if (entry == OPEN) == is_open]
         else:
-            kept = value if (value == OPEN) == is_open else []
+            kept = value if (value == OPEN) == is_open else []  # [] drops the option below
         if kept not in ([], {}):
             selected[name] = kept
     return selected

@@ -1,11 +1,17 @@
-"""Draws protocol options for a random search: variants of QBFT's rules, caps on time-outs, and real
-signatures. A correct protocol is safe and live under each of them.
+"""Picks random protocol options for the scenarios of a random search for bugs.
 
-Some options matter only in a rare situation. Each function that sets such an option also returns a
-fault that creates the situation. The fault is added only if the search's ``FaultModel`` allows its
-kind, and if no more validators become faulty than the protocol tolerates.
+The search generates one scenario per seed. This module gives some of those scenarios other variants
+of QBFT's rules, a cap on time-outs, or real signatures. A correct protocol is safe and live under
+each of these options, so any violation is still a bug.
 
-``Draw`` holds the random stream, and ``draw.cast`` has the validators and the length of a time-out.
+Some options matter only in a rare situation. For example, a cap on time-outs changes nothing until
+several rounds in a row fail. So the function that sets the cap also returns a fault that makes
+rounds fail: it isolates f+1 validators for a while.
+
+Most functions take a ``Draw``, which makes random choices such as the start of a fault. Its
+``stream`` is the random number generator. Its ``cast`` has the facts about the scenario's
+validators: their ``ids``, the number ``f`` that may fail, and the length of a time-out.
+Probabilities are in parts per million (ppm).
 """
 
 from __future__ import annotations
@@ -34,22 +40,24 @@ from scenarios.support.rng import PPM, Stream
 from scenarios.tables.qbft_spec import Qbft
 
 CHANCE: Final = 300_000
-"""Probability (ppm) that a seed departs from the default rules."""
+"""Probability (ppm) that a scenario gets random QBFT options at all."""
 OPTION_CHANCE: Final = PPM // 3
-"""Probability (ppm) that such a seed changes an option."""
+"""Probability (ppm), in such a scenario, that any one option departs from its default."""
 MAX_GOSSIPING: Final = 5
-"""Gossip is drawn only up to this many validators, since it multiplies a run's cost by their
-number."""
+"""The most validators with which ``gossip`` may be turned on. Each validator then relays every
+message, which multiplies the cost of a run by the number of validators."""
 MAX_EMPTY_TIMEOUTS: Final = 2_000
-"""Empty blocks are drawn only for runs up to this many time-outs long, as they slow idle time."""
+"""The longest run, measured in time-outs, in which empty blocks may be turned on. They make idle
+time slow to simulate."""
 REAL_SIGNATURES_CHANCE: Final = 20_000
-"""Probability (ppm) that a seed signs with Ed25519, which takes much longer than a keyed hash."""
+"""Probability (ppm) that a scenario signs with Ed25519 instead of the much faster keyed hash."""
 
 
 def why_rules_stay(scenario: Scenario) -> str | None:
-    """The reason why the search must leave a scenario's QBFT options alone; None if it need not."""
+    """Return why the search must not change this scenario's QBFT options, or None if it may."""
     if scenario.consensus.qbft:
         return "the scenario sets consensus.qbft"
+    # ``expect.within`` is a deadline for recovery, and other options may recover more slowly.
     if scenario.expect.within:
         return "they could miss the scenario's expect.within"
     if not table_of(scenario):
@@ -58,94 +66,128 @@ def why_rules_stay(scenario: Scenario) -> str | None:
 
 
 def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
-    """In some seeds, give the scenario random ``[consensus.qbft]`` options, and their faults."""
+    """Return the scenario with random ``[consensus.qbft]`` options, and faults that exercise them.
+
+    Most seeds get the scenario back unchanged, as does any protocol without QBFT's options.
+    ``model`` is the scenario's ``[explore]`` table, which says what kinds of fault may be added.
+    """
     stream = Stream(scenario.seed, "explore/rules")
     if not declared(scenario).qbft_rules or why_rules_stay(scenario) or not stream.chance(CHANCE):
         return scenario
-    scenario = _with_switches(scenario, stream)
+    # First draw the options that matter in any run.
+    scenario = _with_everyday_options(scenario, stream)
     draw = Draw(Stream(scenario.seed, "explore/rules-with-faults"), cast_of(scenario), model)
     faults = _restart_without_votes(draw, scenario)
-    for option in (_no_late_commits, _round_cap, _build_limit, _preexecution, _clock_lead):
+    # Then draw the options that matter only in a rare situation. Each function returns the scenario
+    # with its option set, and the faults that create that situation.
+    for set_option in (_no_late_commits, _round_cap, _build_limit, _preexecution, _clock_lead):
         if draw.stream.chance(OPTION_CHANCE):
-            scenario, situation = option(draw, scenario)
-            faults += situation
+            scenario, option_faults = set_option(draw, scenario)
+            faults += option_faults
+    # Keep only the kinds of fault that ``model`` allows. ``with_faults`` also drops any fault that
+    # would make more validators faulty than the protocol tolerates.
     allowed = (*drawn_kinds(model), *rare_kinds(model))
     return with_faults(scenario, [fault for fault in faults if fault.kind in allowed])
 
 
-def _with_switches(scenario: Scenario, stream: Stream) -> Scenario:
-    """Draw the options that need no special fault, because ordinary runs exercise them."""
-    # Each flag says whether one option departs from its default.
-    late, forgets, strict, fixed, unpaced, gossip, once, empty = (
+def _with_everyday_options(scenario: Scenario, stream: Stream) -> Scenario:
+    """Return the scenario with random values for the options that ordinary runs exercise."""
+    # Each flag says whether one option departs from its default, in the order of ``rules`` below.
+    joins_late, forgets, strict, fixed_timeout, no_flow_control, gossip, sends_once, empty = (
         stream.chance(OPTION_CHANCE) for _ in range(8)
     )
     cast = cast_of(scenario)
     empty = empty and scenario.duration <= MAX_EMPTY_TIMEOUTS * cast.timeout_us
     rules = Qbft(
-        early_round_change=not late,
+        early_round_change=not joins_late,
         remember_round=not (forgets and _may_forget_votes(scenario)),
         strict_block_interval=strict,
-        adaptive_timeout=not fixed,
-        flow_control=not unpaced,
+        adaptive_timeout=not fixed_timeout,
+        flow_control=not no_flow_control,
         gossip=gossip and len(cast.ids) <= MAX_GOSSIPING,
-        resend=False if once else None,
+        resend=False if sends_once else None,  # None keeps the default, which is to resend
         empty_block_interval=cast.timeout_us * stream.pick((2, 4)) if empty else None,
     )
     return replace(scenario, consensus=replace(scenario.consensus, qbft=rules))
 
 
 def _may_forget_votes(scenario: Scenario) -> bool:
-    """Whether ``remember_round`` may be turned off. A validator that restarts then forgets its
-    votes, and counts as Byzantine. With those, the scenario must still have at most f."""
+    """Whether the scenario stays safe if the option ``remember_round`` is turned off.
+
+    Without that option, a validator forgets its votes when it restarts, and may then vote twice. So
+    each validator that restarts counts as Byzantine, and there must still be at most f Byzantine
+    validators. A scenario that rotates a key always keeps the option on.
+    """
     if any(isinstance(fault, RotateKey) for fault in scenario.faults):
         return False
+    # ``safety_margin`` is the number of further Byzantine validators that the protocol tolerates.
     return Usage(_with_options(scenario, remember_round=False)).safety_margin >= 0
 
 
 def _with_options(scenario: Scenario, **options: int) -> Scenario:
+    """Return the scenario with these ``[consensus.qbft]`` options set, and the others kept."""
     rules = replace(scenario.consensus.qbft or Qbft(), **options)
     return replace(scenario, consensus=replace(scenario.consensus, qbft=rules))
 
 
 def _restart_without_votes(draw: Draw, scenario: Scenario) -> list[Fault]:
-    """Without ``remember_round``, restart a validator that has just voted. It counts against f."""
+    """Return a fault that restarts a validator just after a vote, so that it forgets that vote.
+
+    Returns no fault if validators remember their votes across a restart, which is the default.
+    """
     if conduct(scenario).remembers_votes:
         return []
     node = draw.stream.pick(draw.cast.ids)
     event = draw.stream.pick(("pre-prepare-accepted", "prepared", "view-change-started"))
+    # The restart comes the first, second or third time that the validator reaches this event.
     when = When(event=event, node=node, count=draw.stream.between(1, 3))
     return [Restart(node=node, when=when, downtime=max(1, draw.cast.timeout_us // 16))]
 
 
 def _no_late_commits(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Turn ``late_commits`` off, and delay COMMITs until their receivers have left the round."""
+    """Turn ``late_commits`` off, so that a validator ignores the COMMITs of a round it has left.
+
+    The faults make such late COMMITs arrive: they hold COMMITs back while some validators ask for a
+    round change, and release them afterwards.
+    """
+    # ``agreement`` lists the message types of a round in order, so the last is COMMIT.
     commit = draw.cast.protocol.agreement[-1]
     return _with_options(scenario, late_commits=False), requests_across_hold(draw, commit)
 
 
 def _round_cap(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_round_timeout``, and take the quorum away until the time-outs have reached it."""
+    """Cap the doubling time-out with ``max_round_timeout``, and make rounds fail up to that cap.
+
+    For example, with a time-out of 1 s, the cap may be 2 s, and f+1 validators are isolated for 6
+    s. The others have no quorum in that time.
+    """
+    # On a slow network, a capped round may be too short for even a correct protocol to finish.
     if is_slow(scenario) or not _meets_in_capped_rounds(scenario):
         return scenario, []
     stream, cast = draw.stream, draw.cast
     cap_us = cast.timeout_us * stream.between(2, 3)
-    away = draw.ordered(stream.sample(cast.ids, cast.f + 1))
-    outage = Isolate(nodes=away, at=draw.moment_us(), for_=cap_us * stream.between(2, 4))
+    isolated = draw.ordered(stream.sample(cast.ids, cast.f + 1))
+    outage = Isolate(nodes=isolated, at=draw.moment_us(), for_=cap_us * stream.between(2, 4))
     return _with_options(scenario, max_round_timeout=cap_us), [outage]
 
 
 def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_build_percent``, so that a proposer has time for only one or two transactions.
+    """Set ``max_build_percent`` so low that a block has room for very few transactions.
 
-    That option is the share of the block interval that building a block may take, and is at least
-    1 %. So execution is slowed until one transaction takes that long. No fault is needed.
+    The option limits the execution time of a block's transactions, in percent of the block
+    interval. For example, with an interval of 100 ms and 2.5 ms per transaction, a limit of 3 %
+    allows one transaction per block. No fault is needed.
     """
     interval_us = scenario.consensus.block_interval
+    # Skip an interval so short that 1 % of it is under a microsecond. Also skip a scenario that
+    # can't afford tiny blocks, because it has a slow network, a long load or a deadline.
     if interval_us < 100 or not may_shrink_windows(scenario):
         return scenario, []
+    # The lowest possible limit is 1 %, so make a transaction take at least that long.
     execute_us = max(scenario.cpu.execute, interval_us // 100)
     scenario = replace(scenario, cpu=replace(scenario.cpu, execute=execute_us))
-    # A proposer that has no time for one transaction would never propose it.
+    # Leave time for one or two transactions on the slowest machine, and round up. With less time
+    # than one transaction takes, that machine could never propose a transaction.
     world = world_settings(scenario)
     slowest_us = max(world.machine(node).cpu.execute for node in world.nodes)
     percent = 100 * (draw.stream.between(1, 2) * slowest_us + 1) // interval_us + 1
@@ -153,21 +195,29 @@ def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
 
 
 def _preexecution(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``execute_before_voting``, and slow validators down until that costs part of a round."""
+    """Set ``execute_before_voting``, so that executing a block counts against the round's time-out.
+
+    The fault slows some validators' CPUs, so that the execution takes a noticeable part of a round.
+    """
     cpu = scenario.cpu
     # Slow the CPU until its longest operation takes 1/32 to 1/4 of a time-out.
-    step_us = draw.cast.timeout_us >> draw.stream.between(2, 5)
+    step_us = draw.cast.timeout_us // 2 ** draw.stream.between(2, 5)
     factor = max(2, step_us // max(1, cpu.execute, cpu.sign, cpu.verify))
     during: dict[str, Any] = {"at": draw.moment_us(), "for_": 2 * draw.cast.timeout_us}
+    # ``victims`` picks the validators to slow down. The fault takes its factor in ppm.
     slow = SlowCpu(**draw.victims(), factor=PPM * factor, **during)
     return _with_options(scenario, execute_before_voting=True), [slow]
 
 
 def _clock_lead(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_clock_lead``, by which a proposal's time may be ahead of a validator's clock. Skew
-    some clocks by a similar amount, but by no more than the protocol must tolerate."""
+    """Set ``max_clock_lead``: a validator rejects a block whose time is further ahead of its clock.
+
+    The fault sets some clocks forward or back by about that limit, so that blocks fall on both
+    sides of it. No clock is off by more than ``TOLERATED_US``, the error that a correct protocol
+    must survive.
+    """
     stream, cast = draw.stream, draw.cast
-    lead_us = TOLERATED_US >> stream.between(1, 2)
+    lead_us = TOLERATED_US // 2 ** stream.between(1, 2)
     by_us = stream.pick((1, -1)) * stream.between(lead_us // 2, TOLERATED_US)
     during: dict[str, Any] = {"at": draw.moment_us(), "for_": cast.timeout_us * 4}
     skew = Skew(nodes=draw.some(len(cast.ids)), by=by_us, **during)
@@ -175,15 +225,23 @@ def _clock_lead(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
 
 
 def _meets_in_capped_rounds(scenario: Scenario) -> bool:
-    """Whether validators in different rounds still meet in one if time-outs stop growing. That
-    takes joining others' round changes early, and resending messages (QBFT rule 10)."""
+    """Whether validators that are in different rounds can still meet if time-outs are capped.
+
+    Normally, later rounds last longer, so a validator that lags behind catches up. At the cap, all
+    rounds are equally long. The lagging validator must then jump to a later round once f+1 others
+    ask for it (``joins_early``), and their lost messages must be sent again (``resends``).
+    """
     rules = conduct(scenario)
     return rules.joins_early and rules.resends
 
 
 def with_drawn_cap(scenario: Scenario) -> Scenario:
-    """In half of the seeds, let time-outs double only once or twice. The network must be fast:
-    on a slow one, a capped time-out would stop even a correct protocol."""
+    """In half of the seeds, cap the time-out at two to four times its first length.
+
+    This sets ``max_view_timeout``, which is not specific to QBFT. A scenario with a cap of its own
+    keeps it. Call this only for a fast network: on a slow one, a capped time-out would stop even a
+    correct protocol.
+    """
     stream, consensus = Stream(scenario.seed, "explore/cap"), scenario.consensus
     may_meet = _meets_in_capped_rounds(scenario)
     if consensus.max_view_timeout or not may_meet or stream.chance(PPM // 2):
@@ -194,6 +252,7 @@ def with_drawn_cap(scenario: Scenario) -> Scenario:
 
 def with_real_signatures(draw: Draw, scenario: Scenario) -> Scenario:
     """In a few short runs, sign with real Ed25519, so that its code and caches get tested too."""
+    # Real signatures are slow. ``has_room`` is true only for a scenario with a short load.
     if not has_room(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
         return scenario
     return replace(scenario, consensus=replace(scenario.consensus, signatures="ed25519"))

@@ -1,36 +1,36 @@
 """Finds the highest value of a setting at which a limit holds and the network keeps up.
 
-For example, it finds the highest rate of payments with ``finality_p99 <= 1s``. Values are strings
-such as "400/s". A *load* is a workload with a steady rate, and its *backlog* the requests that are
-due but not final. Under *overload*, the backlog grows, and the *rate served* is what still gets
-through. *Saturation* is where overload begins. A *collapse* is an overload that serves far less
-than the network could before.
+For example, it finds the highest rate of payments in "100/s..4000/s" with ``finality_p99 <= 1s``.
+Values are strings such as "400/s". Each value is tried by simulating a steady load.
 
-The search is a generator that yields each run that it needs, so that its caller can run it in any
-process. ``Search`` keeps the bounds of the bisection. There are two steps:
+The *backlog* is the requests that are due but not yet final. If the rate is too high, the backlog
+grows, and the *rate served* is what still gets through. An overload that serves far less than the
+network could serve before is a *collapse*.
 
-1. Find a candidate. In general, this is a bisection with short runs. But if the setting is a rate
-   and the limit is on latency, the candidate can be *predicted* with fewer runs:
+The search has two steps:
 
-   - Try the lowest rate, and give up if even that fails.
-   - Overload the network, and take 97 % of the rate served.
-   - If that fails, go 12 % lower. If that fails too, bisect the rest of the range with short loads.
-
-2. Confirm the candidate in a longer run, and lower it until that run passes. For a prediction, the
-   run has at least 2,000 requests and lasts at least eight times their latency; the lowest rate
-   that failed may be 35 % above the result. Otherwise the load is ten times as long as the
-   scenario's. A run that is too short for a verdict is lengthened.
+1. Find a candidate. In general, this is a bisection with short runs. A search for a rate under a
+   limit on latency has a shortcut, which predicts the candidate. It overloads the network, and
+   takes 97 % of the rate served: if 1150/s are sent and 1000/s get through, the candidate is 970/s.
+2. Confirm the candidate in a longer run, and lower it until such a run passes. After a bisection,
+   the load lasts ten times as long as the scenario's. After a prediction, it has at least 2,000
+   requests and lasts at least eight times their latency. A run that is too short to tell whether
+   the network keeps up is repeated with a longer load.
 
 The result is a safe value, not a measured maximum:
 
-- A bisected result just below saturation is lowered by a margin of 2 %.
-- If the backlog grew at some rate, the result stays below that rate by the backlog's growth, up to
-  10 %. It may thus be below the searched range.
-- The result stays below the rate served at the lowest rate that failed, unless that was a collapse.
-  If any overload served less than the result, ``collapses_to`` says so.
+- If a bisection ends just below a rate at which the backlog grows, the result is lowered by 2 %.
+- If the backlog grew by 50/s at a rate of 1000/s, the result stays below 950/s. This deduction is
+  at most 10 %. It may put the result below the searched range.
+- The result stays below the rate served at the lowest rate that failed, unless that run was a
+  collapse. If any overload served less than the result, ``Capacity.collapses_to`` says so.
+- A prediction takes large steps, so the lowest rate that failed may be 35 % above the result.
 
-The reported *bottleneck*, such as the CPU, is that of the lowest value that fails. If the network
-fell behind there, further runs verify it (``chainsim/runs/load_tests/relief.py``).
+The search also reports the bottleneck, such as the CPU, at the lowest value that fails. If the
+network fell behind there, further runs verify the bottleneck (``runs/load_tests/relief.py``).
+
+The search runs no simulation itself. Its methods are generators, which yield each run as a function
+and are sent its result. So the caller can make the runs in any process.
 """
 
 from __future__ import annotations
@@ -62,24 +62,27 @@ from scenarios.tables.metrics import LOAD_PERCENTILES
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
 MAX_EXCESS: Final = Decimal("0.1")
-"""The most by which a backlog's growth lowers a result, as a share of the rate. Faster growth may
-be a collapse, such as a series of view changes, and then says nothing about lower rates."""
+"""The largest share by which a growing backlog lowers a result. A backlog that grows faster may be
+a collapse, such as a series of view changes, and then says nothing about lower rates."""
 COLLAPSE_LENGTHENING: Final = 5
-"""A rare burst can start a collapse, so after one a rate is confirmed this many times as long."""
+"""Once a collapse has been seen, a confirming load lasts this many times as long. A rare burst can
+start a collapse, and a short load may have no such burst."""
 
 MILD_OVERLOAD: Final = Decimal("1.15")
-"""The factor by which a run exceeds the estimated capacity, so that its latency grows clearly."""
+"""A prediction sends this multiple of the estimated capacity, so that latency grows clearly."""
 DEEP_OVERLOAD: Final = Decimal("1.3")
-"""An overload beyond this factor distorts the rate served, and is repeated as a mild one."""
+"""If a run sends more than this multiple of the rate served, that rate is a poor measure of the
+capacity. A prediction then repeats the run with a milder overload."""
 MAX_OVERLOADS: Final = 4
 """The maximum number of overloaded runs for one prediction."""
 PREDICTED_MARGIN: Final = Decimal("0.03")
-"""The share by which a candidate stays below the rate served; that measurement's usual error."""
+"""A predicted candidate is this share below the rate served. That is the usual error in measuring
+the rate served."""
 SCREENING_TOLERANCE: Final = Decimal("0.05")
 """The precision of a bisection with short loads, which can't tell closer rates apart."""
 STEP_DOWN: Final = MAX_EXCESS + TOLERANCE
-"""The share by which to lower a prediction that failed. The safety margins might rule out any
-closer rate anyway, and rates near saturation take the longest to confirm."""
+"""The share (12 %) by which to lower a predicted rate that failed. A smaller step is not worth its
+long run: the safety margins may take 10 % and 2 % off a failed rate anyway."""
 PREDICTED_TOLERANCE: Final = Decimal("0.15")
 """A predicted search stops once a passed and a failed rate are this close. It is ``STEP_DOWN``,
 plus room for rounding."""
@@ -87,11 +90,11 @@ MEDIANS: Final = {
     **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
     **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
 }
-"""The latency percentiles under whose limits a capacity can be predicted, because they don't grow
-with a run's length. Each maps to the median of the same requests."""
+"""Latency percentile -> the median of the same requests. A capacity can be predicted only under a
+limit on one of these percentiles, because they don't grow with the length of a run."""
 SCREENED: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
-"""Percentile -> a lower one. In a short load, a few slow requests decide the 99th percentile. So a
-short load rules out a rate only if the lower percentile misses the limit too."""
+"""A 99th percentile -> a lower percentile. In a short load, a few slow requests decide the 99th
+percentile. So a short load rules out a rate only if the lower percentile misses the limit too."""
 
 T = TypeVar("T")
 Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
@@ -105,12 +108,15 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
     failure: str
     """Why the value failed: ``limit`` or ``backlog``; empty if it passed."""
     row: RunRow
+    """The measurements of the deciding run."""
     written_us: int | None
     """The length of the load as the scenario states it; None if the backlog isn't judged."""
     past_faults: bool = True
-    """Whether the run went on for long enough after its faults to show the lasting bottleneck."""
+    """Whether the run went on for long after its faults. If not, its backlog and bottleneck may be
+    due to a fault rather than to the load."""
     is_behind: bool = False
-    """Whether the network fell behind. ``failure`` is also ``backlog`` if that is unclear."""
+    """Whether the network clearly fell behind. If even the longest run left that open, this is
+    False, but ``failure`` is still ``backlog``."""
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -123,22 +129,23 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     """The trial of the lowest value that failed; None if the high end of the range passed."""
     trials: tuple[Trial, ...]
     has_margin: bool = False
-    """Whether ``passed`` includes a safety margin below the saturation point."""
+    """Whether ``passed`` includes a safety margin below the value at which overload begins."""
     overloaded: str | None = None
-    """An estimate of the throughput under overload: a failed rate minus the growth of its backlog,
-    or the rate served. It is set only if it is below a rate that passed, and then caps the
-    result."""
+    """An estimate of the throughput under overload, such as "950/s". It is either a failed rate
+    minus the growth of its backlog, or the rate served. It is set only if it is below a rate that
+    passed. The result is then kept below this estimate."""
     overload: RunRow | None = None
-    """The run from whose backlog ``overloaded`` is estimated; None if it is a rate served."""
+    """The run whose growing backlog gave ``overloaded``; None if that is unset or a rate served."""
     collapses_to: str | None = None
     """The lowest rate that an overload served, if it is below ``passed``. No margin makes
-    ``passed`` safe then, because the network may never catch up with it."""
+    ``passed`` safe then: once the network has fallen behind, it may never catch up."""
     is_finished: bool = True
     """If False, ``passed`` is only the best value so far, which a longer run may overrule."""
 
     @property
     def bottleneck(self) -> Bottleneck:
-        """The bottleneck of the trial just above the capacity, unless a fault dominates it."""
+        """The bottleneck at the lowest value that failed. If none failed, or that run ended too
+        soon after a fault, it is the bottleneck at the value that passed."""
         failed = self.failed
         trial = failed if failed and failed.past_faults else self.passed or failed
         assert trial is not None
@@ -146,33 +153,46 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CapacitySearch:
-    """Finds the highest value of setting ``path`` that meets ``limit`` and keeps up."""
+    """Finds the highest value of a setting at which ``limit`` holds and the network keeps up.
+
+    ``steps`` is the entry point. Most methods take a ``Search``, which has the two bounds of the
+    bisection. Its ``answer`` is (the highest value that passed, the lowest that failed), at first
+    the ends of the range. ``record`` moves one bound, and ``open`` yields the next values to try.
+    ``number`` and ``text`` convert between "400/s" and 400.
+    """
 
     def __init__(
         self, load: Callable[[Point], Scenario], path: str, limit: Limit, *, burst: bool = False
     ) -> None:
-        """With ``burst``, runs are not lengthened and may fall behind."""
-        self._load_as_written: Final = lru_cache(maxsize=1)(load)
+        """``path`` names the setting, such as "workload[0].rate". ``load`` returns the scenario for
+        a ``Point``, which is a tuple of overrides such as ``("workload[0].rate=400/s",)``.
+
+        With ``burst``, only the limit counts: loads keep their length, and the backlog may grow.
+        """
+        self._scenario_as_written: Final = lru_cache(maxsize=1)(load)
         self._path: Final = path
         self._limit: Final = limit
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
+        """The latest trial of each value that has been tried."""
         self._overload: RunRow | None = None
         """The run whose growing backlog last lowered the result."""
         self._is_predicted = False
-        self._tested: Trial | None = None
+        """Whether this search predicts its candidate from an overload, instead of bisecting."""
+        self._bottleneck_tested: Trial | None = None
         """The trial whose bottleneck has already been tested."""
 
-    def _load(self, point: Point) -> Scenario:
+    def _scenario(self, point: Point) -> Scenario:
         """The scenario with the overrides of ``point``, prepared for this search."""
-        scenario = self._load_as_written(point)
-        # A search over a fault, such as for the longest tolerable outage, needs the market's steps
-        # in their planned order. Any other search treats the transactions as mere load.
+        scenario = self._scenario_as_written(point)
+        # A payment may wait for earlier payments, which would throttle the load. ``as_pure_load``
+        # turns that off. A search over a fault, such as for the longest tolerable outage, needs the
+        # payments in their planned order, and so keeps the waits.
         return scenario if self._path.startswith("faults[") else as_pure_load(scenario)
 
     def so_far(self, search: Search, seed: int) -> Capacity:
         """The bounds of an unfinished search: the lowest failing value, and the best below it."""
-        trials = self._sorted(search)
+        trials = self._sorted_trials(search)
         passed = list(takewhile(lambda trial: not trial.failure, trials))
         failed = [trial for trial in trials if trial.failure]
         return Capacity(
@@ -184,27 +204,31 @@ class CapacitySearch:
         )
 
     def steps(self, search: Search) -> Steps[Capacity]:
-        """Bisects for the highest value that passes a long run; yields each run that it needs."""
+        """Runs the whole search, yielding each simulation that it needs, and returns the result."""
         low, high = search.answer
-        # ``best`` is the highest value that passed, ``edge`` the saturation point, and ``result``
-        # the value to report.
-        best = edge = result = low
+        # Three values come out. For example, 980/s is the highest rate that passed (``best``). An
+        # overload shows that at most 950/s are safe (``ceiling``). With a margin, 931/s is reported
+        # (``result``). All three stay at ``low`` if even ``low`` fails.
+        best = ceiling = result = low
         self._is_predicted = self._can_predict(high)
         predicted = None
         if self._is_predicted:
+            # The shortcut: predict a candidate from an overload, and confirm it.
             if not (yield from self._is_hopeless(low)):
-                predicted = yield from self._candidate(search)
+                predicted = yield from self._find_candidate(search)
                 search.tolerance = PREDICTED_TOLERANCE
-                best, edge, result = yield from self._confirmed(search, low)
-        elif (yield from self._passes(low)):
-            if (yield from self._passes(high)):
+                best, ceiling, result = yield from self._confirm(search, low)
+        elif (yield from self._try_value(low)):
+            # The general case: bisect with short runs, and confirm the outcome.
+            if (yield from self._try_value(high)):
                 search.record(high, True)
             for value in search.open():
-                search.record(value, (yield from self._passes(value)))
-            best, edge, result = yield from self._confirmed(search, low)
+                search.record(value, (yield from self._try_value(value)))
+            best, ceiling, result = yield from self._confirm(search, low)
         yield from self._test_bottleneck(search)
-        trials, passed = self._sorted(search), self._trials[result]
-        # Higher values may have passed a run, which a failure below them overrules.
+        trials, passed = self._sorted_trials(search), self._trials[result]
+        # A value above ``best`` may have passed a short run before a lower value failed a long run.
+        # Such passes are left out of the reported trials.
         highest = search.number(best)
         served = self._served_below(search, result, trials)
         return Capacity(
@@ -212,36 +236,46 @@ class CapacitySearch:
             passed=None if passed.failure else passed,
             failed=next((trial for trial in trials if trial.failure), None),
             trials=tuple(t for t in trials if t.failure or search.number(t.value) <= highest),
-            has_margin=result == predicted or search.number(result) < search.number(edge),
-            overloaded=None if edge == best else edge,
-            overload=None if edge == best else self._overload,
+            has_margin=result == predicted or search.number(result) < search.number(ceiling),
+            overloaded=None if ceiling == best else ceiling,
+            overload=None if ceiling == best else self._overload,
             collapses_to=served if passed.written_us else None,
         )
 
     def _test_bottleneck(self, search: Search) -> Steps[None]:
-        """Tests the suspected bottlenecks of the lowest failing value, and updates its trial."""
-        failed = next((trial for trial in self._sorted(search) if trial.failure), None)
+        """Verifies by further runs what limits the network at the lowest value that failed, and
+        stores that bottleneck in the value's trial."""
+        failed = next((trial for trial in self._sorted_trials(search) if trial.failure), None)
         load = failed.row.load if failed else None
+        # ``load`` says how the network coped with the load. The test needs a run that may have
+        # fallen behind, and not just because of a recent fault.
         if failed is None or load is None or load.keeps_up or not failed.past_faults:
             return
-        if failed is self._tested:
+        if failed is self._bottleneck_tested:
             return
-        if tested := (yield partial(bottleneck_by_trial, self._load(failed.row.point), load)):
+        if tested := (yield partial(bottleneck_by_trial, self._scenario(failed.row.point), load)):
             failed = replace(failed, row=replace(failed.row, bottleneck=tested))
-        self._tested = self._trials[failed.value] = failed
+        self._bottleneck_tested = self._trials[failed.value] = failed
 
     def _served_below(self, search: Search, value: str, trials: list[Trial]) -> str | None:
-        """The lowest rate that the network served in the overloads of ``trials``, or in the test of
-        their bottleneck. None unless it is below ``value``, and the setting is a rate."""
-        load = steady_load(self._load((f"{self._path}={value}",)), self._path)
+        """Returns the lowest rate that the network served in the failed ``trials``, if that rate is
+        below ``value``. Otherwise, or if the setting is not a rate, returns None.
+
+        For example, "900/s" passed, but a trial at "1000/s" served only 700/s. This gives "700/s".
+        """
+        load = steady_load(self._scenario((f"{self._path}={value}",)), self._path)
+        # ``varied_per_hour`` is the searched rate; it is 0 if the setting is not a rate.
         if load is None or not load.varied_per_hour:
             return None
         rates = [value]
         for trial in (trial for trial in trials if trial.failure and trial.past_faults):
             row, relief = trial.row, trial.row.bottleneck.relief
+            # Only the workload whose rate is searched counts; ``main`` is its index.
             if not (row.load and row.load.workload == load.main):
                 continue
+            # A test of the bottleneck (``relief``) has measured the rate served too.
             served = [relief.before_per_hour] if relief else []
+            # ``needs_us`` is set if the run was too short to tell whether the network keeps up.
             may_be_behind = row.load.keeps_up is False or row.load.needs_us
             if may_be_behind and row.load.served_per_hour is not None:
                 served.append(row.load.served_per_hour)
@@ -252,59 +286,77 @@ class CapacitySearch:
         return None if lowest == value else lowest
 
     def _can_predict(self, value: str) -> bool:
-        """Whether overload can predict the capacity: the setting is a rate, and the limit an upper
-        bound on latency. There must be no fault, since its effect can take minutes to show."""
-        scenario = self._load((f"{self._path}={value}",))
+        """Whether an overload can predict the capacity. The setting must be a rate, and the limit
+        an upper bound on a latency percentile. The scenario must have no fault, since a fault's
+        effect can take minutes to show."""
+        scenario = self._scenario((f"{self._path}={value}",))
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
         is_calm = not (scenario.faults or self._burst)
         return is_rate and is_calm and self._limit.metric in MEDIANS and "<" in self._limit.sign
 
     def _is_hopeless(self, low: str) -> Steps[bool]:
-        """Whether the limit fails even at the lowest rate. If so, the failed trial is recorded."""
+        """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""
         point = (f"{self._path}={low}",)
-        load = self._steady(low)
+        load = self._load_at(low)
         row = yield partial(measure, load.scenario, point, load)
         if self._limit.holds(row):
             return False
         median_us = row.value(MEDIANS[self._limit.metric])
         if median_us is None or median_us <= self._limit.bound:
-            # In a short load, one slow request is the 99th percentile. So a longer load decides.
-            return not (yield from self._screen(low))
+            # Only the slowest requests missed the limit. In a short load, a single slow request is
+            # the 99th percentile, so check again before giving up.
+            return not (yield from self._try_short_load(low))
         self._trials[low] = Trial(value=low, failure="limit", row=row, written_us=load.length_us)
         return True
 
-    def _candidate(self, search: Search) -> Steps[str | None]:
-        """Narrows ``search`` to the rate to confirm. Returns that rate if it was predicted, and so
-        includes a margin; None if it was found by bisection."""
+    def _find_candidate(self, search: Search) -> Steps[str | None]:
+        """Narrows ``search`` to one rate, which a long run has yet to confirm.
+
+        There are three attempts, each made only if the previous one fails:
+
+        1. Try the rate that an overload predicts, such as 970/s.
+        2. Try 12 % below the lowest rate that failed, here 854/s.
+        3. Bisect the rest of the range with short loads.
+
+        Returns the rate from attempt 1 or 2, which already includes a safety margin. Otherwise
+        returns None, and the rate to confirm is the lower bound of ``search``.
+        """
         candidate = yield from self._narrow_by_overload(search)
         if candidate is not None:
-            if (yield from self._passes(candidate)):
-                search.reopen(candidate)
+            if (yield from self._try_value(candidate)):
+                search.reopen(candidate)  # sets both bounds to the candidate
                 return candidate
             search.record(candidate, False)
+        # Attempt 2. It is needless if a rate at least as high has passed already.
         best, failed = search.answer
         candidate = search.below(failed, STEP_DOWN)
         if search.number(candidate) <= search.number(best):
             return None
-        if (yield from self._screen(candidate)):
+        if (yield from self._try_short_load(candidate)):
             search.reopen(candidate)
             return candidate
         search.record(candidate, False)
+        # Attempt 3.
         search.tolerance = SCREENING_TOLERANCE
         for value in search.open():
-            search.record(value, (yield from self._screen(value)))
+            search.record(value, (yield from self._try_short_load(value)))
         return None
 
-    def _screen(self, value: str) -> Steps[bool]:
-        """Tries a rate in a short load. A pass counts only once a longer load has confirmed it."""
-        load = self._steady(value)
+    def _try_short_load(self, value: str) -> Steps[bool]:
+        """Tries a rate in a short load, records the trial, and returns whether the rate passed.
+
+        A pass is provisional until a longer load confirms it.
+        """
+        load = self._load_at(value)
         short = load.lasting(load.short_us)
         row = yield partial(measure, short.scenario, (f"{self._path}={value}",), short)
         failure = "" if self._limit.holds(row) else "limit"
-        lower = replace(self._limit, metric=SCREENED.get(self._limit.metric, self._limit.metric))
-        if _is_behind(row, load) or (failure and lower.holds(row)):
-            return (yield from self._passes(value))
+        # A short load can't decide two cases, which get a full trial: the network fell behind, or
+        # the 99th percentile missed the limit while a lower percentile met it.
+        lenient = replace(self._limit, metric=SCREENED.get(self._limit.metric, self._limit.metric))
+        if _is_behind(row, load) or (failure and lenient.holds(row)):
+            return (yield from self._try_value(value))
         self._trials[value] = Trial(
             value=value, failure=failure, row=row, written_us=load.length_us
         )
@@ -312,110 +364,147 @@ class CapacitySearch:
 
     def _narrow_by_overload(self, search: Search) -> Steps[str | None]:
         """Overloads the network mildly, and returns a candidate just below the rate that it served.
-        Returns None if the runs allow no prediction. Each run is recorded in ``search``.
 
-        Searching upwards would need long runs, because a short one passes even with a CPU that is
-        100 % busy. Under overload, the growth of latency gives the rate at once.
+        For example, a quick run at the top of the range serves about 1000/s. The next run sends
+        15 % more, 1150/s, and serves 1020/s. The candidate is 3 % below that, 989/s.
+
+        Returns None if the runs allow no prediction. Each trial narrows the bounds of ``search``.
+
+        Searching upwards would need long runs, because a short run passes even with a CPU that is
+        100 % busy. Under overload, the growth of latency gives the rate served at once.
         """
         lowest, highest = search.answer
         low, high = search.number(lowest), search.number(highest)
-        load = self._steady(highest)
+        # Get a first estimate of the capacity, in the unit of the searched setting.
+        load = self._load_at(highest)
         served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
         estimate = high * served_per_hour / load.workloads[load.main].rate
-        is_bounded = False  # whether any overload has failed yet
+        has_any_failed = False
         for _ in range(MAX_OVERLOADS):
             # Aim a little above the estimated capacity, but stay within the range.
             aimed = search.text(MILD_OVERLOAD * estimate)
-            _, value, _ = sorted((lowest, aimed, highest), key=search.number)
+            value = min(max(aimed, lowest, key=search.number), highest, key=search.number)
             rate = search.number(value)
-            has_passed = yield from self._passes(value, self._steady(value).overloading_us)
+            has_passed = yield from self._try_value(value, self._load_at(value).overloading_us)
             search.record(value, has_passed)
+            # The top of the range passed, or the bottom failed: there is nothing left to predict.
             if rate == (high if has_passed else low):
                 return None
-            # After a pass, the estimate was too low. Go halfway to the high end, geometrically.
             if has_passed:
-                if is_bounded:
+                # The estimate came from a failed run, yet a rate above it passed. So the rate
+                # served under overload is no guide to this network's capacity.
+                if has_any_failed:
                     return None
+                # The estimate was too low. Go halfway to the top of the range, geometrically.
                 estimate = (rate * high).sqrt()
                 continue
-            is_bounded = True
+            # The run failed, as intended. The rate that it served is the new estimate.
+            has_any_failed = True
             served = self._trials[value].row.load
             if served is None or not served.served_per_hour:
                 return None
             estimate = rate * served.served_per_hour / served.offered_per_hour
             best, _ = search.answer
             candidate = search.below(search.text(estimate), PREDICTED_MARGIN)
+            # The run served all that was sent, and so was no overload. Or the candidate is no
+            # higher than a rate that has passed already.
             if estimate == rate or search.number(candidate) <= search.number(best):
                 return None
+            # Trust a mild overload. After a deep overload, try again with the new estimate.
             if rate <= DEEP_OVERLOAD * estimate:
                 return candidate
-        if not is_bounded:
-            search.record(highest, (yield from self._passes(highest)))
+        # Every run passed, so perhaps the whole range does.
+        if not has_any_failed:
+            search.record(highest, (yield from self._try_value(highest)))
         return None
 
-    def _steady(self, value: str) -> SteadyLoad:
-        load = steady_load(self._load((f"{self._path}={value}",)), self._path)
+    def _load_at(self, value: str) -> SteadyLoad:
+        """The scenario's load with the searched rate set to ``value``."""
+        load = steady_load(self._scenario((f"{self._path}={value}",)), self._path)
         assert load is not None, "the setting is a rate"
         return load
 
-    def _confirmed(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
-        """Confirms a capacity in long runs. Returns the highest passing value, the saturation
-        point, and the value to report, with a safety margin. All three are ``low`` if ``low``
-        fails."""
+    def _confirm(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
+        """Confirms the lower bound of ``search`` in long runs, and goes lower until a value passes.
+
+        Returns three values, such as ("980/s", "950/s", "931/s"):
+
+        1. The highest value that passed a long run.
+        2. That value, or a lower ceiling if an overload shows that it is unsafe.
+        3. The value to report, which has a safety margin below the ceiling if one is needed.
+
+        All three are ``low``, the bottom of the range, if even ``low`` fails.
+        """
         step = STEP_DOWN if self._is_predicted else TOLERANCE
         while True:
+            # Step down until a long run passes. Then bisect between that pass and the last failure.
             for value in chain(search.descend(low, step), search.open()):
-                search.record(value, (yield from self._passes(value, confirm=True)))
+                search.record(value, (yield from self._try_value(value, confirm=True)))
             best, above = (self._trials[value] for value in search.answer)
+            # No margin applies if every value failed, or if the backlog isn't judged.
             if best.failure or not best.written_us:
                 return best.value, best.value, best.value
-            edge = yield from self._edge(search, best, above)
-            # A finished bisection may end just below saturation, and then needs a margin.
+            ceiling = yield from self._safe_ceiling(search, best, above)
+            # A bisection may end just below a rate at which the backlog grows. That is too close to
+            # overload, and needs a margin. A predicted rate has its margin already.
             is_close = bool(above.failure) and above.row.is_growing and not self._is_predicted
-            if edge == best.value and not is_close:
+            if ceiling == best.value and not is_close:
                 return best.value, best.value, best.value
-            safer = search.below(edge)
-            if search.number(edge) >= search.number(low):
+            # Take 2 % off. The margin alone must not push the result below the searched range.
+            safer = search.below(ceiling)
+            if search.number(ceiling) >= search.number(low):
                 safer = max(safer, low, key=search.number)
-            if (yield from self._passes(safer, confirm=True)):
-                return best.value, edge, safer
+            if (yield from self._try_value(safer, confirm=True)):
+                return best.value, ceiling, safer
+            # Even the safer value failed, so start again from there.
             search.reopen(safer)
 
-    def _edge(self, search: Search, best: Trial, above: Trial) -> Steps[str]:
-        """Returns ``best``, or a lower value if an overload so far shows that ``best`` is unsafe.
+    def _safe_ceiling(self, search: Search, best: Trial, above: Trial) -> Steps[str]:
+        """Returns the highest value that the overloads so far show to be safe, at most ``best``.
 
-        Near saturation, a network may run well for minutes and then fall behind. It only catches up
-        if the rate is below its throughput with a backlog, which can be lower.
+        ``best`` is the trial of the highest value that passed, and ``above`` the next trial up.
+
+        A network may run well for minutes and then fall behind. It catches up only if it can serve
+        the rate while it has a backlog. For example, 980/s passed, but at 1000/s the backlog grew
+        by 50/s. With a backlog, the network thus serves only 950/s, and the result is "950/s".
         """
-        edge = best.value
-        for trial in self._sorted(search):
+        ceiling = best.value
+        for trial in self._sorted_trials(search):
             row = trial.row
-            # Skip a load that ended soon after a fault, since the fault explains its backlog.
+            # Look only at failed runs whose backlog grew. A run that ended soon after a fault is
+            # skipped, since the fault explains its backlog; but ``above`` always counts.
             if not (trial.failure and row.is_growing and (trial is above or trial.past_faults)):
                 continue
-            load = steady_load(self._load(row.point), self._path)
+            load = steady_load(self._scenario(row.point), self._path)
             if load is None or not load.varied_per_hour:  # The setting isn't a rate.
                 break
-            # Measure the growth of the nearest overload in a long load.
+            # A bisection tried ``above`` only briefly. Measure its backlog again in a long load.
             if trial is above and (row.load_us or 0) < load.long_us and not self._is_predicted:
                 longer = load.lasting(load.long_us)
                 row = yield partial(measure, longer.scenario, row.point, longer)
+            # Lower the failed rate by the growth of its backlog, but by at most 10 %.
             growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
             excess = min(MAX_EXCESS, Decimal(growth) / load.varied_per_hour)
             safe_value = search.below(trial.value, excess)
-            if search.number(safe_value) < search.number(edge):
-                edge, self._overload = safe_value, row
-        # Also stay below the rate served at the lowest failure, unless that was a collapse.
+            if search.number(safe_value) < search.number(ceiling):
+                ceiling, self._overload = safe_value, row
+        # Also stay below the rate served at the lowest value that failed. If that rate is far
+        # lower, the run was a collapse, which ``Capacity.collapses_to`` reports instead.
         yield from self._test_bottleneck(search)
-        failed = [trial for trial in self._sorted(search) if trial.failure]
-        served = self._served_below(search, edge, failed[:1])
-        if served and search.number(edge) <= DEEP_OVERLOAD * search.number(served):
-            edge, self._overload = served, None
-        return edge
+        failed = [trial for trial in self._sorted_trials(search) if trial.failure]
+        served = self._served_below(search, ceiling, failed[:1])
+        if served and search.number(ceiling) <= DEEP_OVERLOAD * search.number(served):
+            ceiling, self._overload = served, None
+        return ceiling
 
     def _may_collapse(self, load: SteadyLoad) -> bool:
-        """Whether a mild overload served less than the searched rate of ``load``, by more than the
-        margin covers. Once behind, such a network never catches up with that rate."""
+        """Whether an earlier trial suggests that the network could collapse at the rate of
+        ``load``.
+
+        For example, the rate is 1000/s, and a trial at 1200/s served only 800/s. That trial sent at
+        most 30 % more than the rate, yet served over 10 % less. Once such a network is behind, it
+        never catches up at 1000/s.
+        """
         rate = load.workloads[load.main].rate
         for trial in self._trials.values():
             if not (trial.failure and trial.row.is_growing and trial.past_faults):
@@ -427,32 +516,48 @@ class CapacitySearch:
                     return True
         return False
 
-    def _sorted(self, search: Search) -> list[Trial]:
+    def _sorted_trials(self, search: Search) -> list[Trial]:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
 
-    def _passes(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
-        """Tries a value, and records its trial. ``confirm`` demands a long load. Under a
-        prediction, ``first_us`` may set the length of the first load."""
+    def _try_value(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
+        """Tries a value, records its trial, and returns whether the value passed.
+
+        A value passes if the limit holds and the network keeps up. If the value has been tried
+        before, its earlier run is reused, and is repeated with a longer load only if needed.
+
+        ``confirm`` demands a long load. ``first_us`` is the length of the first load in a search by
+        prediction; 0 means the shortest length that can confirm a rate.
+        """
         point = (f"{self._path}={value}",)
-        scenario = self._load(point)
+        scenario = self._scenario(point)
         load = steady_load(scenario, self._path)
         trial = self._trials.get(value)
         if trial is None:
+            # The first run checks only the limit. ``load`` is None if no workload has a rate.
             first = load
             if load is not None and self._is_predicted:
                 first = load.lasting(first_us or load.confirming_us)
             row = yield partial(measure, first.scenario if first else scenario, point, first)
             failure = "" if self._limit.holds(row) else "limit"
             trial = Trial(value=value, failure=failure, row=row, written_us=None)
+        # Then check that the network keeps up, which may take longer runs.
         if load is not None and not self._burst:
-            trial = yield from self._sustained(trial, load, confirm=confirm)
+            trial = yield from self._lengthen_trial(trial, load, confirm=confirm)
         self._trials[value] = trial
         return not trial.failure
 
-    def _sustained(self, trial: Trial, load: SteadyLoad, *, confirm: bool) -> Steps[Trial]:
-        """Reruns a trial with ever longer loads, until one of them has a verdict that counts."""
+    def _lengthen_trial(self, trial: Trial, load: SteadyLoad, *, confirm: bool) -> Steps[Trial]:
+        """Repeats a trial with longer loads until it is clear whether the network keeps up.
+
+        For example, a load of 10 s meets the limit, but is too short to show a trend in the
+        backlog. Its run says that 40 s may suffice, so the trial is repeated with 40 s.
+
+        Returns the trial of the last run. It fails with "limit" if a run missed the limit. It fails
+        with "backlog" if the network fell behind, or if even the longest load left that open.
+        """
         row, failure = trial.row, trial.failure
         length_us = row.load_us or load.length_us
+        # Choose the shortest load that may count as a pass.
         min_length_us = load.long_us if confirm else load.short_us
         if self._is_predicted:
             min_length_us = load.confirming_us
@@ -460,7 +565,9 @@ class CapacitySearch:
             min_length_us = max(min_length_us, COLLAPSE_LENGTHENING * load.confirming_us)
         while not failure and length_us < load.longest_us:
             if _is_behind(row, load):
-                wanted_us = load.past_faults_us  # The backlog of a fault may still clear.
+                # A fault may have caused the backlog. Run well past the faults, to see if it
+                # clears.
+                wanted_us = load.past_faults_us
             else:
                 wanted_us = max(min_length_us, _needs_us(row, load))
             if wanted_us <= length_us:
@@ -468,6 +575,9 @@ class CapacitySearch:
             length_us = min(wanted_us, load.longest_us)
             longer = load.lasting(length_us)
             row = yield partial(measure, longer.scenario, row.point, longer)
+            # A limit on a running total, such as a count of view changes, would fail in any load
+            # that is long enough. So the longer run then only has to stay safe and live
+            # (``works``).
             if not (row.works if self._limit.is_cumulative else self._limit.holds(row)):
                 failure = "limit"
         is_behind = _is_behind(row, load)
@@ -485,12 +595,14 @@ class CapacitySearch:
 
 def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
     """Whether the network fell behind with any workload of ``load``."""
+    # ``row.loads`` has an outcome for each workload. Its ``keeps_up`` is None if that is unclear.
     return any(
         served.keeps_up is False for served in row.loads if served.workload in load.workloads
     )
 
 
 def _needs_us(row: RunRow, load: SteadyLoad) -> int:
-    """How long ``load`` should be for a verdict, if the run ``row`` was too short; else 0."""
+    """If the run ``row`` was too short to tell whether the network keeps up with ``load``, returns
+    a length that may suffice. Otherwise returns 0."""
     wanted_us = (served.needs_us or 0 for served in row.loads if served.workload in load.workloads)
     return max(wanted_us, default=0)

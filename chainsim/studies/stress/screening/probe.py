@@ -2,19 +2,20 @@
 
 A stress test compares many outages, and simulating a whole market day with consensus for each would
 be slow. So it makes this short run (the *probe*), and estimates the cost from the resulting
-``OutageSchedule``: when each client gets no service, and how fast the network is (its *pace*).
+``OutageSchedule``: when each client gets no service, and how fast the network is (its ``Pace``).
 
-The starts and ends of the faults (*edges*) divide time into *phases*. When a fault starts, each
-client sends one request, and counts as unserved until that is executed. In the middle of each
-phase, a steady *stream* of requests measures the pace.
+For example, the leader is down from 10:00 to 11:00. The starts and ends of faults divide time into
+*phases*, here the hour of the fault and the time after it. The probe works in three steps:
 
-Long phases are shortened to save time, with two exceptions. If the whole service stops (a *halt*),
-recovery may take longer after a longer stop. And a node switches to its standby site only after a
-set time; each time at which it may do so begins another phase.
+1. It shortens the hour to the time in which a healthy network would answer 40 requests in a row.
+2. It simulates the shortened fault. Each client sends a request just after the fault starts, and
+   counts as unserved until that request is executed. In the middle of each phase, a steady stream
+   of further requests measures the speed.
+3. It converts the times back. If the first requests waited 2 s for a new leader, the schedule says
+   that the clients are unserved from 10:00:00 to 10:00:02.
 
-Protocols that rotate the leader, like QBFT, double their time-out in each failed round. A quorum
-may return in a round whose leader is still down, and must then wait out that *doubled* time-out.
-This depends on whose turn it was, so each leader is tried, and the longest halt is taken.
+A *halt* is a period in which the network serves no client at all. Some faults can't be shortened,
+such as those that cause a lasting halt; ``Probe.schedule`` explains these cases.
 """
 
 from __future__ import annotations
@@ -53,7 +54,8 @@ from scenarios.workload.base import Submission
 PHASE_ANSWERS: Final = 40
 """The length of a shortened phase, as a multiple of the time in which a healthy network answers."""
 STREAM: Final = 48
-"""The number of requests that measure a pace, and the maximum number of clients that send."""
+"""The number of requests in the stream that measures the speed in one phase. It is also the maximum
+number of clients that send requests."""
 REQUESTS_PER_BLOCK: Final = 4
 """The number of a stream's requests that are sent in one block interval."""
 MIN_SPACING_US: Final = 5_000
@@ -67,76 +69,111 @@ class Health(NamedTuple):
 
     pace: Pace
     request_us: int
-    """The time that each request of a burst adds to the wait of the last one."""
+    """The time that the network needs per request when it is busy: 1 / throughput."""
 
 
 class CompleteWorld(World):
-    """A simulated world in which all parties exist from the start, even those that would join
-    later. One probe must be valid for an outage at any time of day."""
+    """A simulated world in which all parties have their nodes from the start, even parties that
+    join later in the day. A probe needs them all, since it stands for an outage at any time of day.
+
+    The class needs no code: ``Setup`` starts all nodes at once for any class other than ``World``.
+    """
 
 
 class Probe:
-    """Measures the network of one scenario; faults that differ only in their start share a run."""
+    """Measures the effect of faults on the network of one scenario.
+
+    Runs are cached. The same outage at 10:00 and at 14:00 is simulated only once.
+    """
 
     def __init__(self, market: Simulation) -> None:
-        """``market`` is the scenario's simulation without faults, which is never run."""
+        """``market`` is the scenario's simulation without faults. It is never run; it only supplies
+        settings, clients and planned transactions."""
         self._market: Final = market
+        # A healthy network answers a request within ``late_us``.
         self._phase_us: Final = PHASE_ANSWERS * market.measurement.service.late_us
+        # ``market.clients`` maps each client node to its party. Only the parties that are on the
+        # ledger from the start send requests.
         registered = {party.id for party in market.genesis.parties}
         senders = [id_ for id_ in market.clients.values() if id_ in registered]
         self._senders: Final = senders[:STREAM]
         self._measured: Final[dict[tuple[tuple[Fault, ...], int], OutageSchedule]] = {}
-        """The results of earlier runs, by their faults and the time allowed for recovery."""
+        """A cache for ``_probe``: (shortened faults, time allowed for recovery) -> the schedule, in
+        the times of the short run."""
         self._first_waits_us: Final[dict[Fault, int]] = {}
         """A cache for ``_dead_leader``: fault -> how long the first request after it waited."""
 
     def health(self) -> Health | None:
-        """The speed without faults; None if the network leaves requests unanswered."""
+        """Measure the speed without faults; None if the network doesn't answer in time.
+
+        The run has a steady stream of requests for the pace, and then a burst for the throughput.
+        """
         burst_us = self._phase_us
         times_us = (*self._stream_us(0), *[burst_us] * BURST)
         requests, _ = self._run((), times_us, 2 * burst_us)
         pace = self._pace(0, requests.rows)
+        # The rows after the stream's are the burst. ``final_us`` is when a client had its result.
         ends_us = [row.final_us for row in requests.rows[STREAM:] if row.final_us]
         return Health(pace, (max(ends_us) - burst_us) // len(ends_us)) if pace and ends_us else None
 
     def schedule(self, faults: Sequence[Fault]) -> OutageSchedule:
-        """Probe the faults, which must all be outages with fixed times, and return their effect."""
-        # Spell out each repetition of a fault as a fault with a fixed start and end.
-        single = [
+        """Probe the faults, which must all be outages with fixed times, and return their effect.
+
+        Usually one run with shortened phases is enough, as in the module's example. Three
+        situations need the faults at their full length:
+
+        - A node moves to its standby site after a set time, which a shortened fault may not reach.
+        - The service stays halted until a fault ends. Recovery may take longer after a longer halt.
+        - QBFT doubles its time-out in each failed round. Say that two of four validators are down,
+          and one returns after ten minutes. The quorum is back, but the other absent validator may
+          lead the current round. Everyone must then wait out that round's long time-out. The wait
+          depends on whose turn it was to lead, so each turn is tried and the longest halt is kept.
+        """
+        # Expand a repeating fault into one fault per repetition, each with a fixed start and end.
+        outages = [
             replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
             for fault in faults
             for window in windows(fault, self._market.scenario.duration)
         ]
-        if not single:
+        if not outages:
             return OutageSchedule()
-        # Probe with shortened phases first, unless a node may move to its standby site.
-        longest_us = NEVER_US if self._switch_times_us(single) else self._phase_us
-        edges_us, probed = _edges_us(single), self._probe(single, longest_us)
-        # Whether no client at all is served just before some fault starts or ends.
-        is_stopped = any(
+        # The first run has shortened phases. If a node may move to its standby site, the phases
+        # keep their length: ``NEVER_US`` is a huge time that stands for infinity.
+        longest_us = NEVER_US if self._switch_times_us(outages) else self._phase_us
+        edges_us, probed = _edges_us(outages), self._probe(outages, longest_us)
+        # Did the service stay halted for the rest of a phase? If so, every client is unserved one
+        # microsecond before some fault starts or ends.
+        stays_halted = any(
             all(edge_us - 1 in spans for spans in probed.unserved.values()) for edge_us in edges_us
         )
         duration_us = self._market.scenario.duration
-        # With a site switch or several faults, a quorum may be back while others are still down.
-        may_return_in_part = longest_us == NEVER_US or len(single) > 1
-        is_halted = is_stopped or probed.longest_halt_us(duration_us) > self._phase_us // 2
-        # With a leader for each round, try every leader's turn, and look for a doubled time-out.
+        # A quorum may return while some validators are still down. That takes several faults, or a
+        # move to a standby site.
+        may_return_in_part = longest_us == NEVER_US or len(outages) > 1
+        is_halted = stays_halted or probed.longest_halt_us(duration_us) > self._phase_us // 2
+        # The QBFT case: ``rounds`` says that the protocol's leaders take turns.
         if is_halted and may_return_in_part and self._market.context.protocol.rounds:
             turns = range(len(self._market.context.committee.leaders))
-            schedules = (self._probe(single, NEVER_US, turn) for turn in turns)
+            schedules = (self._probe(outages, NEVER_US, turn) for turn in turns)
             worst = max(schedules, key=lambda schedule: schedule.longest_halt_us(NEVER_US))
+            # ``doubled`` is the period in which the quorum waited out a doubled time-out, or None.
             if worst.doubled:
                 return self._delay_recovery(worst, worst.doubled, edges_us)
-        # The recovery from a stop depends on its length, so probe again at full length.
-        if is_stopped:
-            return self._probe(single, NEVER_US)
-        if probed.halts and len(single) == 1:
-            return replace(probed, dead_leader=self._dead_leader(single[0]))
+        # The recovery from a lasting halt depends on the halt's length, so probe at full length.
+        if stays_halted:
+            return self._probe(outages, NEVER_US)
+        # One fault caused a brief halt, so it may have taken down the leader.
+        if probed.halts and len(outages) == 1:
+            return replace(probed, dead_leader=self._dead_leader(outages[0]))
         return probed
 
     def steps_us(self, schedule: OutageSchedule) -> list[int]:
-        """Return the sorted times of the market's planned transactions that could start the
-        validators' timers during a halt. A sender that is itself down or cut off can't do so."""
+        """Return the sorted times of the planned transactions that could start the validators'
+        timers during a halt. ``schedule`` must have a wait for a doubled time-out.
+
+        A validator starts its timer when a request reaches it. So the transactions of a client that
+        is down or cut off just before that wait are left out.
+        """
         assert schedule.doubled is not None
         market, at_us = self._market, schedule.doubled.from_us - 1
         absent = {market.clients.get(node) for node, away in schedule.away.items() if at_us in away}
@@ -145,16 +182,22 @@ class Probe:
     def _delay_recovery(
         self, schedule: OutageSchedule, doubled: Doubled, edges_us: Sequence[int]
     ) -> OutageSchedule:
-        """Delay the end of a halt to allow for the wait until the market's first transaction.
+        """Return the schedule with a later end of the halt, to allow for an idle market.
 
-        Validators start their timers only when a request waits. The probe sends one as soon as the
-        fault starts, but the market's next transaction may come later.
+        Validators start their timers only when a request waits. The probe sends a request as soon
+        as the fault starts, but the market's next transaction may come 5 s later. All rounds then
+        begin 5 s later, and the wait for the doubled time-out (``doubled``) ends 5 s later too.
+
+        ``edges_us`` are the sorted starts and ends of the faults.
         """
         halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
         first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
+        # With a delay of more than ``slack_us``, the quorum would return in an earlier round.
         delay_us = min(first_us - halted_us, doubled.slack_us)
+        # Only the times after the middle of the wait move, so the wait keeps its start.
         middle_us = (doubled.from_us + doubled.until_us) // 2
-        # The end of a fault brings the missing leader back, whatever its timer says.
+        # Nothing moves past the next start or end of a fault. The end of a fault brings the missing
+        # leader back, and so ends the wait whatever the timers say.
         limit_us = next((us for us in edges_us if us > middle_us), NEVER_US)
 
         def delayed(at_us: int) -> int:
@@ -163,102 +206,131 @@ class Probe:
         return schedule.moved(delayed)
 
     def _doubled(self, outage: Outage | None) -> Doubled | None:
-        """Describe the outage's wait for a doubled time-out; None if it had no such wait."""
+        """Return the part of the outage in which a quorum was back, but waited for a doubled
+        time-out. Returns None if the outage had no such part.
+
+        The result includes how long the current round had run when the quorum returned. Say that
+        the rounds last 1, 2, 4 and 8 s, and the quorum returns after 10 s. The first three rounds
+        took 7 s, so the fourth has run for 3 s. The timers could have started up to 3 s later, and
+        the quorum would still return in that round. These 3 s are ``Doubled.slack_us``.
+        """
         if outage is None or (wait := outage.doubled) is None:
             return None
-        conduct, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
-        # ``Doubled.slack_us`` is how long the round had been running when the quorum returned.
+        rules, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
         # Subtract the time-outs of all earlier rounds from the time since the outage began.
         age_us, rounds = wait.from_us - outage.from_us, 0
-        while age_us >= (length_us := conduct.timeout_us(first_us, rounds)):
+        while age_us >= (length_us := rules.timeout_us(first_us, rounds)):
             age_us -= length_us
             rounds += 1
-        if conduct.empty_block_us is not None:  # an empty block starts the timers too
-            age_us = min(age_us, conduct.empty_block_us)
+        # If the protocol makes empty blocks, the timers start at the latest when the next is due.
+        if rules.empty_block_us is not None:
+            age_us = min(age_us, rules.empty_block_us)
         return Doubled(wait.from_us, wait.until_us, age_us)
 
     def _switch_times_us(self, faults: Sequence[Fault]) -> list[int]:
-        """The sorted times at which the faults may make a node move to its standby site."""
+        """Return the sorted times at which the faults may make a node move to its standby site.
+
+        A node that fails at 10:00 and has ``standby.after`` = 5 min moves at 10:05. That time is
+        left out if all faults have ended by then.
+        """
         if all(fault.hits_both_sites for fault in faults):
             return []
         world, times_us = self._market.world, set()
         for fault in faults:
+            # Start from all hosts with a standby site, then narrow down to the fault's targets.
             hosts = world.faults.standbys.hosts
             if not isinstance(fault, Partition):  # a partition may cut off nodes it doesn't name
                 hosts = list(Selection(world, "", fault).hosts(fault.selectors()))
             times_us |= {(fault.at or 0) + host.standby.after for host in hosts if host.standby}
-        # Faults that overlap add up to one outage of a node, so only the last end is a limit.
+        # Overlapping faults may keep a node down for longer than each fault alone. So compare with
+        # the end of the last fault.
         end_us = max(fault.until or NEVER_US for fault in faults)
         return sorted(at_us for at_us in times_us if at_us < end_us)
 
     def _dead_leader(self, fault: Fault) -> DeadLeader | None:
-        """Measure the failover if the fault takes down the leader, and nobody notices until a
-        request waits.
+        """Measure how long it takes to replace a leader that died while the network was idle.
 
-        That happens under PBFT. Raft's heartbeats reveal a dead leader at once, which gives None.
+        Under PBFT, nobody notices a dead leader until a request waits. If the leader dies at 10:00
+        and the next request comes at 10:20, that request still waits for a whole view change.
+
+        Returns None if such a request is answered in the normal time. That is so under Raft, whose
+        heartbeats reveal a dead leader at once.
         """
         phase_us = self._phase_us
-        # Start the fault well before any request, and measure how long the first one waits.
-        lasting = replace(fault, at=phase_us // 2, until=None)
-        if lasting not in self._first_waits_us:
-            requests, _ = self._run((lasting,), [phase_us] * len(self._senders), 2 * phase_us)
+        # Start the fault well before any request, and measure the shortest wait for an execution.
+        endless = replace(fault, at=phase_us // 2, until=None)
+        if endless not in self._first_waits_us:
+            requests, _ = self._run((endless,), [phase_us] * len(self._senders), 2 * phase_us)
             waits_us = [row.executed_us - phase_us for row in requests.rows if row.executed_us]
-            self._first_waits_us[lasting] = min(waits_us, default=0)
-        wait_us = self._first_waits_us[lasting]
+            self._first_waits_us[endless] = min(waits_us, default=0)
+        wait_us = self._first_waits_us[endless]
         if wait_us <= self._market.measurement.service.late_us:
             return None
+        # The leader is back when the fault ends, or when it moves to its standby site.
         until_us = min((fault.until or NEVER_US, *self._switch_times_us([fault])))
         return DeadLeader(fault.at or 0, until_us, wait_us)
 
     def _probe(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> OutageSchedule:
-        """Run the faults with each phase cut to ``longest_us``, and return the schedule in the
-        scenario's time. ``turn`` blocks are made first, so that the faults meet another leader."""
+        """Simulate the faults with each phase cut to ``longest_us``, and return their effect in
+        the scenario's own times.
+
+        For example, with ``longest_us`` = 40 s, a fault from 10:00 to 11:00 may run from second 20
+        to second 60. A recovery at second 62 is then reported as 11:00:02.
+
+        ``turn`` is the number of blocks to make before the first fault. If the leaders take turns,
+        each further block makes the faults meet the next leader.
+        """
         market = self._market
         empty_us = market.context.conduct.empty_block_us
-        # Those blocks are empty ones if the protocol makes them often enough. Otherwise, each needs
-        # a request.
+        # Choose how to get those first blocks. If the protocol makes empty blocks often enough,
+        # just wait for them. Otherwise, send one request for each block.
         if empty_us is not None and empty_us < self._phase_us:
-            block_us, requests = max(empty_us, market.parameters.block_interval_us), 0
+            block_us, request_count = max(empty_us, market.parameters.block_interval_us), 0
         else:
-            block_us, requests = market.measurement.service.late_us, turn
-        # Map the real edges of the faults to those of the short run.
-        real_us = _edges_us(faults)
-        lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(real_us))
+            block_us, request_count = market.measurement.service.late_us, turn
+        # Move the starts and ends of the faults to the start of the run, and shorten the gaps.
+        scenario_us = _edges_us(faults)
+        lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(scenario_us))
         probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
-        to_probed = dict[int | None, int](zip(real_us, probed_us, strict=True))
+        to_probed = dict[int | None, int](zip(scenario_us, probed_us, strict=True))
         moved = tuple(
             replace(fault, at=to_probed[fault.at], until=to_probed.get(fault.until))
             for fault in faults
         )
         recovery_us = min(longest_us, self._market.scenario.duration)
         if (key := (moved, recovery_us)) not in self._measured:
-            before_us = [(number + 1) * block_us for number in range(requests)]
+            before_us = [(number + 1) * block_us for number in range(request_count)]
             self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, before_us)
 
-        def real(at_us: int) -> int:
+        def to_scenario_time(at_us: int) -> int:
             """Map a time of the short run back to the scenario's time."""
             phase = max(0, bisect_right(probed_us, at_us) - 1)
-            return min(NEVER_US, at_us - probed_us[phase] + real_us[phase])
+            return min(NEVER_US, at_us - probed_us[phase] + scenario_us[phase])
 
-        return self._measured[key].moved(real)
+        return self._measured[key].moved(to_scenario_time)
 
     def _measure(
         self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
     ) -> OutageSchedule:
-        """Run the faults, and read the schedule from the results of the probing requests.
+        """Simulate the faults at their given times, and build a schedule from how the requests
+        fared.
 
-        ``before_us`` are the times of the requests that make blocks before the faults.
+        ``before_us`` are the times of extra requests, which make blocks before the first fault.
         """
+        # A possible move to a standby site begins a phase too. A phase that is too short for a
+        # stream of requests gets no speed measurement.
         edges_us = sorted({*_edges_us(faults), *self._switch_times_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
-        paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
+        long_phases_us = [start for start, end in phases if end - start >= self._phase_us]
         # Every client sends just after each fault starts, and each long phase gets a stream.
         times_us = [at_us for at_us in starts_us for _ in self._senders]
-        times_us += (at_us for edge_us in paced_us for at_us in self._stream_us(edge_us))
+        times_us += (at_us for from_us in long_phases_us for at_us in self._stream_us(from_us))
         requests, conditions = self._run(faults, sorted(before_us + times_us), duration_us)
+        # Build the schedule, leaving out whatever happened before the first fault.
         conditions = [change for change in conditions if change.at_us >= edges_us[0]]
-        paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in paced_us))
+        paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in long_phases_us))
+        # ``of_network`` has the outages of the whole service, as opposed to those of one client.
         halts = Spans(
             (outage.from_us, outage.until_us if outage.is_over else NEVER_US)
             for outage in requests.service.of_network.outages()
@@ -268,6 +340,7 @@ class Probe:
             doubled=self._doubled(requests.service.of_network.longest_outage()),
             changes=[*conditions, *paces],
             unserved=self._unserved(requests, conditions, starts_us),
+            # The periods in which each node was down or cut off.
             away={
                 node: spans.between(edges_us[0], NEVER_US) for node, spans in requests.away.items()
             },
@@ -276,8 +349,13 @@ class Probe:
     def _unserved(
         self, requests: Requests, conditions: Iterable[Conditions], starts_us: Collection[int]
     ) -> dict[NodeId, Spans]:
-        """Return the periods in which each client was offline or its request waited. For a client
-        that sent no request, the outages of the whole service are used."""
+        """Return the periods in which each client could get no request executed.
+
+        A client is unserved while it is offline, and while the request waits that it sent at the
+        start of a fault. ``starts_us`` are the times of those requests. A client that sent no
+        request is taken to wait during every outage of the service.
+        """
+        # ``Membership`` records the periods in which each node is in a set, here the offline nodes.
         offline, waits = Membership(), defaultdict(list)
         for change in conditions:
             offline.update(change.at_us, change.offline)
@@ -291,24 +369,32 @@ class Probe:
         }
 
     def _stream_us(self, edge_us: int) -> range:
-        """The times of the requests that measure the pace of the phase from ``edge_us``."""
+        """The times of the stream of requests in the phase that begins at ``edge_us``. The stream
+        starts half a shortened phase later, so that the network has time to settle."""
         interval_us = self._market.parameters.block_interval_us
         step_us = max(MIN_SPACING_US, interval_us // REQUESTS_PER_BLOCK)
         return range(edge_us + self._phase_us // 2, NEVER_US, step_us)[:STREAM]
 
     def _pace(self, edge_us: int, rows: Iterable[RequestRow]) -> Pace | None:
-        """The pace of the phase from ``edge_us``; None if its stream was not served."""
+        """Compute the network's speed from the stream of the phase that begins at ``edge_us``.
+
+        ``rows`` has one entry for each request of the run. Returns None if no request of the stream
+        got its result within the length of a shortened phase.
+        """
         stream_us, end_us = self._stream_us(edge_us), edge_us + self._phase_us
-        # By block: the time from proposal to execution. By client: from execution to the reply.
+        # ``agreements_us``: a block's execution time -> how long after its proposal that was.
+        # ``replies_us``: a client -> how long after the execution it had its result.
         agreements_us, replies_us = {}, {}
         for row in rows:
+            # ``batch`` is the request's block, and ``final_us`` is when the client had its result.
             if row.due_us in stream_us and row.batch and row.final_us and row.final_us < end_us:
                 executed_us = row.batch.executed_us or row.final_us
                 agreements_us[executed_us] = executed_us - (row.batch.proposed_us or executed_us)
                 replies_us[row.client] = row.final_us - executed_us
         if not replies_us:
             return None
-        # The time from the first block to the last; with one block, from the first request to it.
+        # The time from the first block to the last gives the block interval. If there is only one
+        # block, use the time from the first request to that block.
         span_us = max(agreements_us) - min(agreements_us) or max(agreements_us) - stream_us[0]
         # A client that got no reply in the stream is given the median delay.
         usual_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
@@ -322,20 +408,26 @@ class Probe:
     def _run(
         self, faults: tuple[Fault, ...], times_us: Iterable[int], duration_us: int
     ) -> tuple[Requests, list[Conditions]]:
-        """Run the network while the clients take turns to send a request at each of the times."""
+        """Simulate the network while the clients take turns to send a NOOP at each of the times.
+
+        Returns the table of these requests, and the changes in the network's state, such as whether
+        a quorum works and which clients are offline.
+        """
         market, recorder, conditions = self._market, Recorder(), []
-        # ``without_business`` keeps the scripted registrations of parties that join later. They are
-        # not sent, because the plan below replaces the scenario's own.
+        # Drop the scenario's payments and trades. Its registrations of later parties stay, because
+        # a fault may name such a party. They are never sent, since ``plan`` replaces them.
         scenario = replace(without_business(market.scenario), faults=faults, duration=duration_us)
         sent = list(zip(times_us, cycle(self._senders), strict=False))
-        # A request after the end is never sent, but makes the simulation create its client.
+        # The simulation creates a client only for a party with a planned request. So give every
+        # party a request after the end of the run, which is never sent.
         never = [(duration_us + 1, party) for party in market.clients.values()]
+        # Each step is (time, party). With ``ordering="none"``, no request waits for an earlier one.
         plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
         run = Simulation(
             scenario,
             recorder,
-            frozenset(),
-            ExecutionMemo(),
+            frozenset(),  # no validator is Byzantine
+            ExecutionMemo(),  # a cache of executed blocks, shared by the validators
             world=CompleteWorld,
             genesis=market.genesis,
             plan=plan,
@@ -343,14 +435,17 @@ class Probe:
         )
         world, availability = run.world, run.context.availability(run.world.faults.fault)
 
-        def follow(record: Record) -> None:
+        def note_change(record: Record) -> None:
+            """Save the network's state after each event that may have changed it."""
             if availability.follow(record):
                 conditions.append(conditions_of(record.at_us, availability))
 
-        availability.subscribe(recorder, follow)
+        availability.subscribe(recorder, note_change)
+        # The next two calls only make the simulation faster.
         world.faults.expect_no_more()
         world.enable_look_ahead()
         requests = run.suite.cluster.requests
+        # Stop as soon as every request has its result. ``checkpoint`` lets the caller cancel.
         world.run(duration_us, stop=lambda: requests.finals == len(sent), progress=checkpoint)
         table = run.measurement.requests(world.now_us)
         run.discard()
@@ -358,5 +453,5 @@ class Probe:
 
 
 def _edges_us(faults: Iterable[Fault]) -> list[int]:
-    """The sorted starts and ends of faults that have ``at``, and perhaps ``until``."""
+    """The sorted times at which the faults start (``at``) or end (``until``, if they do end)."""
     return sorted({us for fault in faults for us in (fault.at, fault.until) if us is not None})
