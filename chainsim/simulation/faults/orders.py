@@ -1,9 +1,12 @@
-"""Tracks the faults that work by sending a transaction: membership, key and licence changes.
+"""Finds out whether the faults that work by sending a transaction had any effect.
 
-A run reports for each fault whether it had any effect. Such a fault has one when the ledger accepts
-its transaction. A change of the validator set must also come into force, which happens some blocks
-later. The effect, or the reason why there was none, is noted in ``Window.touched``. A ``Planned``
-is a fault of the scenario, and a ``Window`` is one of its active periods.
+Most faults of a scenario act directly, for example by crashing a node. A few instead send a
+transaction to the ledger, to change the validators, a validator's key or a licence. The report of a
+run says for each fault what it did, so the outcome of that transaction must be followed.
+
+For example, a fault removes a validator. Its transaction is sent (``add``), and succeeds in block
+12 (``executed``). The smaller validator set takes over some blocks later (``in_force``), and only
+then does the fault count as effective. A change of a licence counts as soon as it succeeds.
 """
 
 from __future__ import annotations
@@ -17,46 +20,63 @@ from nodes.touched import LICENCES, SEATS
 
 
 class Orders:
-    """Tracks the outcome of transactions that faults submit, such as validator-set changes."""
+    """Follows each transaction that a fault has sent, until it fails or takes effect.
 
-    __slots__ = ("_executed", "_open")
+    The outcome is written to the fault's ``Window``, the record of one period in which the fault
+    is active. There, ``touched.add`` counts an effect, and ``touched.why`` is the explanation that
+    the report gives if the fault has had no effect.
+    """
+
+    __slots__ = ("_accepted", "_pending")
 
     def __init__(self) -> None:
-        self._open: dict[tuple[str, int], Planned] = {}
-        """The faults whose ledger requests have not been executed, by party and request number."""
-        self._executed: list[tuple[Sequence, Window]] = []
-        """(height, window) of each executed change of validators that isn't in force yet."""
+        self._pending: dict[tuple[str, int], Planned] = {}
+        """(sender, request number) of a transaction without a final result -> its fault."""
+        self._accepted: list[tuple[Sequence, Window]] = []
+        """The changes of validators that have succeeded, but are not in force yet. Each is (height
+        of the block with the transaction, window of the fault)."""
 
     def add(self, party: str, number: int, planned: Planned) -> None:
-        """Register the request that a fault submitted, replacing its earlier one if any."""
-        for key in [key for key, other in self._open.items() if other is planned]:
-            del self._open[key]
-        self._open[party, number] = planned
+        """Start following the transaction that ``party`` sends for the fault ``planned``.
+
+        If the fault has sent a transaction before, only the new transaction is followed.
+        """
+        for key in [key for key, other in self._pending.items() if other is planned]:
+            del self._pending[key]
+        self._pending[party, number] = planned
 
     def executed(self, block: Block) -> None:
-        """Match a block's receipts to the pending requests of faults, and note the outcomes."""
-        if not self._open:
+        """Record the results of the faults' transactions in a block that was just executed."""
+        if not self._pending:
             return
         for receipt in block.receipts:
             key = receipt.client, receipt.number
-            planned = self._open.get(key)
+            planned = self._pending.get(key)
+            # Skip ordinary transactions, and faults that have not begun and so have no window.
             if planned is None or planned.latest is None:
                 continue
             window = planned.latest
-            # A request with an invalid envelope leaves its number unused, and may still succeed.
+            # The codes in ``ENVELOPE``, such as a bad signature, don't use up the request number.
+            # A request with that number may still succeed, so keep waiting. Other codes are final.
             if receipt.code not in ENVELOPE:
-                del self._open[key]
+                del self._pending[key]
             if receipt.code != "OK":
                 window.touched.why = idle.refusal(receipt)
             elif receipt.type == "LICENCE_SET":
                 window.touched.add(LICENCES)
             else:
+                # A change of validators. This explanation is reported if the run ends before the
+                # new validator set takes over.
                 window.touched.why = idle.NOT_IN_FORCE
-                self._executed.append((block.header.height, window))
+                self._accepted.append((block.header.height, window))
 
     def in_force(self, last: Sequence) -> None:
-        """Credit an effect to each fault whose validator-set change executed by height ``last``."""
-        for height, window in self._executed:
+        """Record that a new validator set has taken over after the block at height ``last``.
+
+        The new set includes every change up to that block, so the faults that sent those changes
+        have had their effect.
+        """
+        for height, window in self._accepted:
             if height <= last:
-                window.touched.add(SEATS)
-        self._executed = [(height, window) for height, window in self._executed if height > last]
+                window.touched.add(SEATS)  # the counter "changes of the committee"
+        self._accepted = [(height, window) for height, window in self._accepted if height > last]

@@ -1,16 +1,22 @@
-"""Finds the currency and the *scale* (a multiplier such as "million") of an amount in a data file.
+"""Finds the currency and the scale of an amount in a user's data file, such as a spreadsheet.
 
-For example, "12.5" under the header "Amount (USD m)" is 12,500,000 US dollars. Currency and scale
-are each taken from the first source that states one: the cell, a unit column, the user's option
-``units``, the header, a title or note, and a workbook's number format. If none does, an amount is
-in major units of the default currency. Sources that contradict each other are refused.
+The *scale* is a multiplier such as "million", and a *unit* is a currency together with a scale. For
+example, "12.5" under the header "Amount (USD m)" means 12,500,000 US dollars.
 
-A *sign* is a currency sign, such as "$" or "K". If a unit is ambiguous, ``options.doubt`` asks the
-user to set ``units``: as an error if the scenario is strict, and else as a warning. In ``units``,
-"ones" means no scale, and "units" also means that titles and number formats name no currency.
+A file can state the unit in several places. The first of these that names a currency gives the
+currency, and the first that names a scale gives the scale:
 
-The list ``places`` has the units that these sources state: [0] the cell, [1] the unit column, [2]
-the option ``units`` (only if it is set), and last the header.
+1. The cell itself, as in "12.5 m".
+2. A separate column that holds each row's unit.
+3. The option ``units``, which the user writes in the scenario: ``units = { amount = "USD ones" }``.
+   The word "ones" means that the numbers are not scaled.
+4. The column's header.
+5. A title above the table, or a note.
+6. The cell's number format in a workbook.
+
+If the unit is ambiguous, the user is asked to set the option ``units``. ``OptionNeeded`` is an
+error that asks so, and suggests a value. ``options.doubt`` and ``options.doubt_unit`` raise that
+error for scenarios in a recent format, and only warn for older scenarios.
 """
 
 from __future__ import annotations
@@ -53,6 +59,9 @@ from scenarios.files.records import CellEntry, Record, Table
 from scenarios.values.money import CURRENCIES
 
 _NO_UNIT: Final = MoneyUnit()
+_CELL, _UNIT_COLUMN, _OPTION = range(3)
+"""Positions in the list ``sources``, which has the units from places 1 to 4 above. The header's
+unit comes last. The option has an entry only if the user has set it for the column."""
 _SCALE_NAMES: Final = {
     MINOR: "minor units", 1: "major units", 10**3: "thousands", 10**5: "lakhs", 10**6: "millions",
     10**7: "crores", 10**9: "billions", 10**12: "trillions",
@@ -63,86 +72,110 @@ _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
 
 
 def asset_and_scale(
-    table: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
+    table: Table, record: Record, options: Reading, key: str, label: str, asset: str, default: str
 ) -> tuple[str, int | None]:
-    """Return the asset and the scale (None if unstated) of the amount in ``record.cells[key]``.
+    """Return the asset and the scale of the amount in a row's column ``key``, such as "amount".
 
-    ``beside`` is the text next to the number in its cell, such as "USD m". ``asset`` is the asset
-    that the row names, if any. A non-empty ``default`` replaces the scenario's home currency.
+    For the cell "12.5 m" under the header "Amount (USD)", the result is ("USD", 1_000_000). The
+    scale is None if the file and the options state none.
+
+    ``label`` is the text next to the number in the cell, here "m". ``asset`` is the currency or
+    bond series that the row names in another column, or "". If given, it is the asset returned.
+    ``default`` is the currency to assume if nothing names one; "" means the scenario's main
+    currency.
     """
+    # ``currencies`` maps each asset to its currency, and "" to the scenario's main currency.
     cell, currencies = record.cells[key], options.currencies
-    # A number with no unit of its own gets the same result in every row, so that is cached.
-    is_bare = not (beside or cell.format or "unit" in record.cells)
-    if is_bare and (cached := table.settled.get((key, asset, default))):
+    # Plain numbers get the same result in every row, so ``table.settled`` caches that result.
+    is_plain_number = not (label or cell.format or "unit" in record.cells)
+    if is_plain_number and (cached := table.settled.get((key, asset, default))):
         return cached
-    places = [_cell_unit(table, cell, key, beside, options), _row_unit(table, record)]
-    places += _column_units(table, key, options, is_divided=bool(DIVISION.search(cell.format)))
-    if "cr" in words(beside).split():
-        places[0] = _credit_or_crore(cell, key, places, options)
+
+    # Collect the units that the cell, the unit column, the option and the header state.
+    sources = [_cell_unit(table, cell, key, label, options), _row_unit(table, record)]
+    sources += _column_units(table, key, options, is_divided=bool(DIVISION.search(cell.format)))
+    if "cr" in words(label).split():
+        sources[_CELL] = _credit_or_crore(cell, key, sources, options)
+
+    # Find the currencies that the amount may be in. "USD" gives one candidate, "$" gives several.
     row_currency = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
     usual = default or currencies[""]
-    named = next((place.currency for place in places if place.currency), ())
-    if not row_currency and (foreign := foreign_currency(table, key, beside, places, options)):
-        named = (foreign,)
-    # Several currencies share a sign such as "$". A later source, like "CAD" in the header, can
-    # say which one is meant.
-    named = next(
-        (place.currency for place in places if place.currency and {*place.currency} < {*named}),
-        named,
-    )
-    if named and row_currency and row_currency not in named:
+    stated = [source.currency for source in sources if source.currency]
+    candidates = stated[0] if stated else ()
+    # In a column of pesos whose other cells are plain numbers, "$ 5" probably means dollars.
+    if not row_currency and (foreign := foreign_currency(table, key, label, sources, options)):
+        candidates = (foreign,)
+    # A later source may be more precise: the cell says "$", and the header says "CAD".
+    candidates = next((codes for codes in stated if {*codes} < {*candidates}), candidates)
+    if candidates and row_currency and row_currency not in candidates:
         raise FileError(
-            f"the amount is in {named[0]}, but its row's currency is {row_currency}",
+            f"the amount is in {candidates[0]}, but its row's currency is {row_currency}",
             cell.line,
             cell.column,
         )
-    # The word "units" in the option turns off the currencies of titles and number formats.
+    # Without a currency so far, try the titles. A user can switch off a misleading title's currency
+    # and all number formats, by writing the word "units" in the option's value.
     ignores_titles = "units" in options.units.get(key, "").split()
-    if not named and not ignores_titles:
-        named = title_currency(table, key, row_currency, usual, asks=key not in options.units)
-    scale = next((place.scale for place in places if place.scale is not None), None)
+    if not candidates and not ignores_titles:
+        candidates = title_currency(table, key, row_currency, usual, asks=key not in options.units)
+
+    # Take the scale from the first source that has one, or else from the titles.
+    scale = next((source.scale for source in sources if source.scale is not None), None)
     scale = title_scale(table, key, options) if scale is None else scale
-    # The text that gave this row a scale of its own, if any: from its cell, or its unit column.
-    mark = "" if places[1].scale is None else record.cells["unit"].text
-    mark = mark if places[0].scale is None else beside
+    # ``row_label`` is the text that gives this row its own scale; "" if the row has no such text.
+    row_label = "" if sources[_UNIT_COLUMN].scale is None else record.cells["unit"].text
+    row_label = row_label if sources[_CELL].scale is None else label
+
+    # A workbook's number format may supply a missing currency. It may also change the scale, but a
+    # scale in the user's option is final.
     if cell.format and not ignores_titles:
-        shown = _format_unit(table, cell, key, (row_currency,) if row_currency else named, options)
-        named = named or shown.currency
-        if key not in options.units or places[2].scale is None:
-            scale = _stored_scale(cell, key, scale, shown.scale, options)
-    if not any(place.currency for place in places):
-        named = header_currency(
-            table, key, (row_currency,) if row_currency else named, asset, options
-        )
+        expected = (row_currency,) if row_currency else candidates
+        in_format = _format_unit(table, cell, key, expected, options)
+        candidates = candidates or in_format.currency
+        if key not in options.units or sources[_OPTION].scale is None:
+            scale = _stored_scale(cell, key, scale, in_format.scale, options)
+    # The header may still have a local currency sign that was not recognised above, such as "kr".
+    if not stated:
+        expected = (row_currency,) if row_currency else candidates
+        candidates = header_currency(table, key, expected, asset, options)
+
+    # Choose the asset: the row's own, or else one of the candidates, or else the default currency.
     chosen = asset or usual
-    if named and not asset:
-        chosen = currency_of_amount(named, beside, key, default, options)
-    if not any(place.currency for place in places):
-        doubt_last_letter(table, key, row_currency or chosen, options)
+    if candidates and not asset:
+        chosen = currency_of_amount(candidates, label, key, default, options)
+    currency = row_currency or chosen
+    # Warn if the header ends in a letter that may be a currency sign, as in "Amount (K)".
+    if not stated:
+        doubt_last_letter(table, key, currency, options)
+    # The scale's abbreviation may mean something else in the currency's country.
     if scale:
-        scale = _local_scale(table, key, mark, row_currency or chosen, places, options) or scale
-    _note_unit(options, key, scale, mark, "" if named or row_currency else chosen)
-    if is_bare:
+        scale = _local_scale(table, key, row_label, currency, sources, options) or scale
+    _note_unit(options, key, scale, row_label, "" if candidates or row_currency else chosen)
+    if is_plain_number:
         table.settled[key, asset, default] = chosen, scale
     return chosen, scale
 
 
-def _cell_unit(table: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
-    """Parse the text ``beside`` a number as its unit.
+def _cell_unit(table: Table, cell: CellEntry, key: str, label: str, options: Reading) -> MoneyUnit:
+    """Parse the ``label`` next to a cell's number, such as "USD m", as a unit.
 
-    Unknown text, such as "Tk.", is ignored only if the option ``units`` states the whole unit and
-    every cell of the column has the same text. If only some cells had it, it might mean "minus".
+    An unknown label, such as "Tk.", is normally an error. The user can overrule it by giving both
+    currency and scale in the option ``units``. That works only if all cells of the column have the
+    same label, because a label on just some cells might mark negative amounts.
     """
-    is_stated = bool(beside) and _is_fully_stated(key, options) and len(table.marks(key)) == 1
-    # "K" may mean thousands, or be the sign of Myanmar's kyat.
-    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, table.codes)
-    if is_stated and (is_sign_or_scale or not is_unit(beside)):
+    # ``table.marks`` is the set of different labels in the column.
+    can_overrule = bool(label) and _is_fully_stated(key, options) and len(table.marks(key)) == 1
+    # "K" may mean thousands, or be the sign of Myanmar's kyat. ``table.codes`` are the scenario's
+    # currencies, and only their signs count.
+    is_sign_or_scale = label.lower() in SCALES and is_sign(label, table.codes)
+    if can_overrule and (is_sign_or_scale or not is_unit(label)):
         return _NO_UNIT
     if is_sign_or_scale:
-        doubt_scale_or_sign(beside, "after an amount", key, options)
+        doubt_scale_or_sign(label, "after an amount", key, options)
     try:
-        return unit_of(with_codes(beside, table.codes), table.codes)
+        return unit_of(with_codes(label, table.codes), table.codes)
     except ValueError as error:
+        # The labels differ between cells, so setting the option would not help.
         if len(table.marks(key)) > 1:
             raise FileError(str(error), cell.line, cell.column) from None
         text = f"{error}; if it is neither a sign nor a scale, and the amounts are in this currency"
@@ -151,29 +184,36 @@ def _cell_unit(table: Table, cell: CellEntry, key: str, beside: str, options: Re
 
 
 def _is_fully_stated(key: str, options: Reading) -> bool:
-    """Whether ``units`` gives both the currency and the scale of a column."""
+    """Whether the option ``units`` gives both the currency and the scale of a column."""
     text = options.units.get(key, "")
     return is_unit(text) and bool(unit_of(text).currency) and unit_of(text).scale is not None
 
 
 def _stored_scale(
-    cell: CellEntry, key: str, stated: int | None, suffix: int | None, options: Reading
+    cell: CellEntry, key: str, stated: int | None, in_format: int | None, options: Reading
 ) -> int | None:
-    """Return the scale of the number that a workbook's cell stores.
+    """Return the scale of the number that a workbook's cell stores, given its number format.
 
-    A number format can divide for display, so that a stored 5000000 shows as "5 m". A title such as
-    "in millions" then describes the display, and the stored number has no scale. ``stated`` is the
-    scale that the file states elsewhere, and ``suffix`` the one in the number format.
+    A format can divide a number for display: the cell stores 5000000, but shows "5 m". A title "in
+    millions" then describes what is shown. The stored number is complete, so the result is 1.
+
+    ``stated`` is the scale that the file gives elsewhere, such as in that title. ``in_format`` is
+    the scale that the format's own text names, such as its "m". Either is None if there is none.
     """
+    # ``division[1]`` has the commas after the format's digits. Each comma divides by 1,000.
     division = DIVISION.search(cell.format)
+    # The usual case: the cell shows what it stores. The format's text only fills in a missing
+    # scale.
     if division is None:
-        if stated is None and suffix and "cr" in words(cell.format).split():
+        if stated is None and in_format and "cr" in words(cell.format).split():
             cause = 'the number format shows "Cr", which is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
-        return suffix if stated is None else stated
-    if stated in (None, 1) or {stated, suffix or stated} == {1000 ** len(division[1])}:
+        return in_format if stated is None else stated
+    # The file states no scale, or its scale just describes the division.
+    if stated in (None, 1) or {stated, in_format or stated} == {1000 ** len(division[1])}:
         options.summary.note("amounts are the stored numbers, which their format shows divided")
         return 1
+    # The scales disagree: say, the title says "in millions", but the format divides by 1,000.
     cause = "a number format divides the amounts, so the stated scale may not be that of the cells"
     question = f'if the stored {cell.value} has no scale (else name it, like "thousand")'
     options.doubt(cause, question, cell.line, units={key: "ones"})
@@ -181,41 +221,51 @@ def _stored_scale(
 
 
 def _credit_or_crore(
-    cell: CellEntry, key: str, places: list[MoneyUnit], options: Reading
+    cell: CellEntry, key: str, sources: list[MoneyUnit], options: Reading
 ) -> MoneyUnit:
-    """The unit of a cell marked "CR", which may mean crores or, on a bank statement, a credit."""
-    if any(place.scale is not None for place in places[1:]):
-        return MoneyUnit(None, places[0].currency)
+    """Return the unit of a cell such as "5 Cr", where "Cr" has two possible meanings.
+
+    In South Asia it is a crore, the scale of ten million. On a bank statement it marks a credit.
+    """
+    # Another source gives the scale, so "Cr" means credit. Keep only the cell's currency.
+    if any(source.scale is not None for source in sources[_UNIT_COLUMN:]):
+        return MoneyUnit(None, sources[_CELL].currency)
     cause, question = '"cr" may mean crores or a credit', 'for crores write "crore"; for a credit'
-    if re.search(r"CR|[.,]\d\d(?!\d)", str(cell.value)):  # as in a statement
+    # Capitals or two decimals, as in "500.00 CR", look like a bank statement, so don't guess.
+    if re.search(r"CR|[.,]\d\d(?!\d)", str(cell.value)):
         raise OptionNeeded(f"{cause}; {question}", cell.line, cell.column, units={key: "ones"})
     options.doubt(f"{cause}, and is taken for crores", "if so", cell.line, units={key: "crore"})
-    return places[0]
+    return sources[_CELL]
 
 
 def _local_scale(
-    table: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
+    table: Table, key: str, label: str, currency: str, sources: list[MoneyUnit], options: Reading
 ) -> int | None:
-    """Check for a scale abbreviation that means something else in the currency's country.
+    """Return the local meaning of a scale's abbreviation, if the user has confirmed that meaning.
 
-    The abbreviation may be in the row's ``mark``, the header or a title. Return the local scale if
-    the option ``units`` confirms it, and else None. If ``units`` names no scale, ask the user.
+    For example, the "M" in the header "Amount (Rp M)" is a million in English, but a billion in
+    Indonesia. If the option ``units`` says "billion", the result is 10**9. If the option names no
+    scale, the user is told of the ambiguity. The result None means that the caller keeps its scale.
+
+    ``label`` is the text that gives this row its own scale, or "".
     """
-    source = mark or table.headers.get(key, "")
-    if all(place.scale is None for place in places):
-        source = " ".join(row.text for row in table.remarks)
-    local = local_meaning(source, currency)
+    # Find the text that the scale came from: the row, the header, or else the titles and notes.
+    text = label or table.headers.get(key, "")
+    if all(source.scale is None for source in sources):
+        text = " ".join(row.text for row in table.remarks)
+    local = local_meaning(text, currency)
     if local is None:
         return None
-    stated = places[2].scale if key in options.units else None
-    if stated == local.scale:
-        return stated
-    if stated is None:
+    in_option = sources[_OPTION].scale if key in options.units else None
+    if in_option == local.scale:
+        return in_option
+    if in_option is None:
         word = scale_word(local.scale)
         cause = (
             f'"{local.abbreviation}" is read as in English, but locally means a {word} {currency}'
         )
-        # English files use the other abbreviations in their English sense, so only warn of those.
+        # Chile's "M$" means thousands of pesos, and can be an error. Any other abbreviation only
+        # gets a warning, because files that are written in English use it in the English sense.
         report = options.doubt_unit if local == CHILEAN_THOUSANDS else options.warn
         question = "name the scale; for the local one"
         report(cause, question, table.records[0].line, units={key: f"{currency} {word}"})
@@ -225,35 +275,49 @@ def _local_scale(
 def _format_unit(
     table: Table, cell: CellEntry, key: str, stated: tuple[str, ...], options: Reading
 ) -> MoneyUnit:
-    """Return the unit in a cell's number format, or no unit if the format is not understood or
-    contradicts the currencies that are ``stated`` elsewhere."""
+    """Return the unit that a cell's number format shows: euros for ``[$€-407] #,##0``.
+
+    ``stated`` are the currencies that the amount may be in according to the rest of the file; it is
+    empty if the file names none. A format that shows a different currency, or text that is not
+    understood, gives no unit. Depending on the risk, it also causes a warning or an error.
+    """
+    # A number format doesn't apply to a cell that holds text.
     if not isinstance(cell.value, Decimal):
         return _NO_UNIT
-    codes = table.formats[cell.column]
+    formats = table.formats[cell.column]  # all number formats that occur in the column
     try:
         shown = format_unit(
             cell.format,
             cell.value,
-            has_credits=has_debits(codes),
+            has_credits=has_debits(formats),  # if some cells show "Dr", "Cr" is no scale
             currencies=table.codes.intersection(stated or table.codes),
         )
     except ValueError as error:
+        # The format shows unknown text. That text might mean a scale or a negative amount.
         cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
-        if stated and f"[${text}" in cell.format:  # the format declares it to be a currency
+        # Harmless: "[$…]" declares the text to be a currency sign, and the currency is known.
+        if stated and f"[${text}" in cell.format:
             return _NO_UNIT
-        if _is_fully_stated(key, options) and are_alike(codes) and not stray_symbol(text):
+        # Harmless: the user has given the unit, all cells show the same text, and the text has no
+        # strange symbol that might be a minus.
+        if _is_fully_stated(key, options) and are_alike(formats) and not stray_symbol(text):
             return _NO_UNIT
+        # Otherwise suggest the word "units" for the option, which switches number formats off.
         question = "if it is neither a sign nor a scale, and the amounts are in this currency"
         remedy = {key: f"{stated[0] if stated else options.currencies['']} units"}
-        if is_by_row := "currency" in table.headers:
+        if has_currency_column := "currency" in table.headers:
             question, remedy = "if it is neither a sign nor a scale", {key: "units"}
-        marks_rows = not are_alike(codes) and (options.negative or not is_by_row)
-        if not stated or marks_rows or stray_symbol(text):
+        # Text that differs between cells may mark the negative amounts. A currency column can
+        # explain such differences, but not if the user expects negative amounts in the file.
+        may_be_minus = not are_alike(formats) and (options.negative or not has_currency_column)
+        # Refuse the file if the currency is unknown or a minus might be lost.
+        if not stated or may_be_minus or stray_symbol(text):
             raise OptionNeeded(
                 f"{cause}; {question}", cell.line, cell.column, units=remedy
             ) from None
         options.doubt_unit(cause, question, cell.line, units=remedy)
         return _NO_UNIT
+    # The format is understood. Accept it unless its currency contradicts the rest of the file.
     if not (stated and shown.currency) or {*stated} & {*shown.currency}:
         return shown
     cause = f"amounts in {stated[0]} are formatted as {shown.currency[0]}"
@@ -261,10 +325,13 @@ def _format_unit(
     return _NO_UNIT
 
 
-def _note_unit(options: Reading, key: str, scale: int | None, mark: str, assumed: str) -> None:
-    """Tell the user, in the file's summary, the scale and any ``assumed`` currency of a column."""
+def _note_unit(options: Reading, key: str, scale: int | None, row_label: str, assumed: str) -> None:
+    """Tell the user how a column was read, in a note such as "amounts are in millions".
+
+    ``assumed`` is the default currency if that had to be used, and otherwise "".
+    """
     summary = options.summary
-    column = f'{PLURALS[key]} marked "{mark}"' if mark else PLURALS[key]
+    column = f'{PLURALS[key]} marked "{row_label}"' if row_label else PLURALS[key]
     if scale is None:
         summary.note(f"default: {column} without a scale are in major units")
     elif key == "quantity" and options.units.get(key, "").isdecimal():
@@ -276,6 +343,8 @@ def _note_unit(options: Reading, key: str, scale: int | None, mark: str, assumed
 
 
 def _parse_unit(text: str, codes: Codes) -> MoneyUnit:
+    """Parse a text such as "USD million". ``with_codes`` first replaces local currency signs by
+    their ISO codes. Raises ``FileError`` if the text is no unit."""
     try:
         return unit_of(with_codes(text, codes), codes)
     except ValueError as error:
@@ -283,6 +352,7 @@ def _parse_unit(text: str, codes: Codes) -> MoneyUnit:
 
 
 def _row_unit(table: Table, record: Record) -> MoneyUnit:
+    """Return the unit in a row's unit column, or no unit if the row has no such cell."""
     cell = record.cells.get("unit")
     try:
         return (
@@ -298,16 +368,29 @@ def _row_unit(table: Table, record: Record) -> MoneyUnit:
 
 
 def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
-    """The units stated for a column: first by the options, then by its header."""
+    """Return the units that apply to a whole column: [option's unit, header's unit].
+
+    For the header "Amount (USD)" and the option "million", the first unit has the scale and the
+    second has the currency. If the user hasn't set the option for this column, the list has only
+    the header's unit. ``is_divided`` says that the cell's number format divides it for display.
+
+    Raises an error if the header is unclear and the option is missing, or if the two contradict
+    each other.
+    """
+    # ``table.units`` has the unit's text from the header, or from a row of units below the header.
     header, unit = table.headers.get(key, ""), table.units.get(key, "")
     in_header, is_clear = _header_unit(with_codes(header, table.codes), table.codes)
     # "Cr" in a header without a currency may mean credits instead of crores.
     is_credit = "cr" in words(header).split() and not in_header.currency
-    # An unknown word may be a local currency sign. If so, judge the header again without it.
+    # The unknown word that makes a header unclear may be a currency sign, as in "Saldo (kr)". If
+    # so, test the header again without the sign. A header that also has a scale gets this second
+    # chance only if all currencies with that sign are in the scenario.
     if not is_clear and not in_header.currency:
-        sign, users = local_sign(header, table.codes)
-        if in_header.scale is None or table.codes.issuperset(users):
+        sign, sign_currencies = local_sign(header, table.codes)
+        if in_header.scale is None or table.codes.issuperset(sign_currencies):
             _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), table.codes)
+
+    # Without the option, the header must be clear by itself.
     if key not in options.units:
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
@@ -317,29 +400,36 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
             text += '"billion", or "ones" if there is none'
             scale = header_scale(header, table.codes)
             question = OptionNeeded(text, units={key: scale})
-            # The loader retries with example answers to find further questions, so give it one.
+            # ``OPEN`` means that there is no scale to suggest. The loader rereads the file with a
+            # sample answer, to report all missing options at once, so it still needs an example.
             if scale == OPEN:
                 question.examples = [{"units": {key: "ones"}}]
             raise question
         return [_parse_unit(unit, table.codes)]
-    named = [word for word in options.units[key].split() if word not in options.decimals]
-    # A number in the option is the face value of one bond, and multiplies the scale.
-    factors = [word for word in named if re.fullmatch("[1-9][0-9]{0,12}", word)]
-    stated = _parse_unit(" ".join(word for word in named if word not in factors), table.codes)
+
+    # Parse the option. Names of tokens (the keys of ``decimals``) are the caller's business.
+    parts = [word for word in options.units[key].split() if word not in options.decimals]
+    # A number multiplies the scale: "5000" means that a cell counts bonds of 5,000 each.
+    factors = [word for word in parts if re.fullmatch("[1-9][0-9]{0,12}", word)]
+    stated = _parse_unit(" ".join(word for word in parts if word not in factors), table.codes)
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
+
+    # Refuse an option that contradicts the header, such as "thousand" for "Amount (USD m)".
     other_scale = None not in (stated.scale, in_header.scale) and stated.scale != in_header.scale
     other_currency = (
         stated.currency and in_header.currency and not {*stated.currency} & {*in_header.currency}
     )
-    # The option must not contradict the header, unless the header relies on a local currency sign.
+    # The option may overrule a header that is unclear as written, before local signs are replaced.
     _, is_binding = _header_unit(header, table.codes)
+    # It may also overrule a scale that has a second reading, such as "Cr" or "K".
     is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, table.codes)
     if is_binding and ((other_scale and not is_scale_open) or other_currency):
         raise FileError(
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,
         )
+    # The option gives only a currency, but the header's unknown word may be a scale.
     if not is_clear and stated.currency and stated.scale is None and in_header.scale is None:
         cause = f'the unit in "{header}" is unclear, and units.{key} names no scale'
         options.summary.warn(f'{cause}; add "thousand", "million", "billion" or "ones" to it')
@@ -348,13 +438,19 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
 
 @lru_cache(maxsize=32)
 def _header_unit(header: str, codes: Codes) -> tuple[MoneyUnit, bool]:
-    """Parse the unit in a header; also return whether it is unambiguous."""
-    inside = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
-    named = [word for word in words(header).split() if word not in _NEUTRAL]
-    doubts = (word in inside or re.fullmatch("10+", word) for word in named if word not in MONEY)
+    """Return the unit in a header, and whether the header is clear.
+
+    "Amount (USD m)" is clear. A header is unclear if some other part of it may be a scale: an
+    unknown word in brackets, as in "Amount (USD blocks)", or a power of ten, as in "Amount x 100".
+    """
+    bracketed = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
+    parts = [word for word in words(header).split() if word not in _NEUTRAL]
+    # ``MONEY`` has all the words that can be part of a unit.
+    doubts = (word in bracketed or re.fullmatch("10+", word) for word in parts if word not in MONEY)
     try:
-        return unit_of(" ".join(word for word in named if word in MONEY), codes), not any(doubts)
+        return unit_of(" ".join(word for word in parts if word in MONEY), codes), not any(doubts)
     except ValueError:
-        # If only the scales conflict, the currency still holds once ``units`` names the scale.
-        rest = " ".join(word for word in named if word in MONEY and word not in SCALES)
+        # The words conflict, as in "Amount (USD m bn)". Keep the currency if that is unambiguous,
+        # so that the user has to supply only the scale.
+        rest = " ".join(word for word in parts if word in MONEY and word not in SCALES)
         return unit_of(rest, codes) if is_unit(rest, codes) else _NO_UNIT, False

@@ -1,15 +1,14 @@
-"""Finds the *order* of an authority, such as a freeze or a seizure, that keeps a settlement from
-happening, so that the table of settlements can name it as the reason.
+"""Finds the order of an authority, such as a freeze or a seizure, that kept a payment or trade
+from settling. The table of settlements shows that order as the reason for the failure.
 
-The ledger's error code doesn't suffice: a barred party is refused like an unknown one, seized cash
-is simply missing, and a queued payment waits without any refusal. So this module looks at
-``Books``, the checks' copy of the ledger's state. It does so when a settlement (a ``row``) is
-refused or ends, and at the end of the run if it still waits.
+For example, a regulator seizes 80 of the 100 in Bank A's account. Bank A then tries to pay 50, and
+the ledger refuses for lack of funds. That error code doesn't mention the seizure. This module
+remembers the seizure, sees that the 80 would have covered the missing 30, and blames the seizure.
 
-A *leg* is one transfer within a settlement, such as a trade's cash. A *claim* is an attestation
-about a party, such as its verified identity, which an authority can revoke. A *move* is an
-investor's change of custodian. The scenario uses the new account after a move, so an order that
-keeps the holdings in the former account also blocks settlements on the new one.
+An *order* is always an authority's order here, never an order to buy or sell. A *leg* is one
+transfer within a settlement, such as the cash side of a trade. A *move* is an investor's change of
+custodian: a new account is opened, and the holdings of the former accounts are transferred to it.
+A freeze on a former account stops that transfer, and so also stops payments from the new account.
 """
 
 from __future__ import annotations
@@ -40,76 +39,96 @@ from scenarios.workload import Submission
 
 
 class Blocking:
-    """Follows the orders on a chain, and sets ``Movement.blocked_by``."""
+    """Records the orders that the ledger executes, and blames failed settlements on them.
+
+    The caller first passes the scenario's transactions to ``follow_moves``, and then each of the
+    ledger's receipts to ``on_receipt``. The methods ``on_ledger`` and ``refused`` take a settlement
+    (a ``Movement``, called ``row``), and return it with the order to blame in ``blocked_by``.
+    """
 
     def __init__(self, books: Books) -> None:
         self._books: Final = books
-        self._latest: Final[dict[tuple[str, str], AuthorityOrder]] = {}
-        """(transaction type, party or account) -> the latest such order. The key (type, "") has the
-        latest order of that type against anyone."""
+        """A copy of the ledger's state, which the caller keeps up to date."""
+        self._latest_orders: Final[dict[tuple[str, str], AuthorityOrder]] = {}
+        """(transaction type, party or account) -> the latest order of that type against that party
+        or account. The key (type, "") has the latest order of that type against anyone."""
         self._seized: Final = Counter[tuple[str, str]]()
-        """The amounts taken from each (account, asset)."""
-        self._refused: Final[dict[Digest | str, AuthorityOrder]] = {}
-        """Request digest or trade id -> the order because of which the ledger refused it."""
+        """(account, asset) -> the total amount that was seized."""
+        self._refusal_causes: Final[dict[Digest | str, AuthorityOrder]] = {}
+        """Request digest or trade id -> the order that made the ledger refuse it."""
         self._lockouts: Final[dict[str, AuthorityOrder]] = {}
-        """Party -> the order that replaced its original key. The party's client still signs with
-        the old key, and so is locked out."""
+        """Party -> the order that replaced the party's original key. The party's client still signs
+        with the original key, so its requests fail."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
-        """The latest revocation by (subject, topic, scope), unless the claim was made again."""
+        """(party, topic, scope) of a claim -> the order that revoked it. A claim is an attestation
+        about a party, such as that its identity is verified; see ``claims_needed``."""
         self._minting_bans: Final[dict[tuple[str, str], AuthorityOrder]] = {}
-        """The latest revocation of a minter's authority, by party and currency, unless renewed."""
-        self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
-        """Series -> error code of a limit on holders -> the order that set that limit."""
+        """(party, currency) -> the order that revoked the party's right to mint that currency."""
+        self._limit_orders: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
+        """Series -> error code -> the order that set a limit on the series' holders, such as a cap
+        on foreign ownership. The code is the one with which the ledger enforces that limit."""
         self._halts: Final = defaultdict[str, list[AuthorityOrder]](list)
-        """By series: all its halts, including those that were lifted."""
+        """Series -> all orders that halted its trading, including halts that were lifted."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
-        """By series: when its limits on holders were changed."""
-        self._matches: Final = set[Digest]()
-        """The requests that put a trade into the queue."""
+        """Series -> the times at which its limits on holders were changed."""
+        self._trade_matches: Final = set[Digest]()
+        """The digests of the DVP_MATCH requests, each of which put a trade into the ledger's
+        settlement queue."""
         self.planned_accounts: Final[dict[str, Account]] = {}
-        """The accounts that moves are to open."""
-        self._former: Final = defaultdict[str, set[str]](set)
+        """The new accounts of the scenario's moves by id, whether or not they are open yet."""
+        self._former_accounts: Final = defaultdict[str, set[str]](set)
         """New account of a move -> the former accounts whose holdings are to reach it."""
         self._former_freezes: Final = defaultdict[str, dict[int, AuthorityOrder | None]](dict)
-        """New account of a move -> time -> the freeze that is in force on one of the former
-        accounts from that time on, or None."""
+        """New account of a move -> time -> a freeze on one of the former accounts from that time
+        on. None means that no former account is frozen."""
 
     def follow_moves(self, plan: Iterable[Submission]) -> None:
-        """Note the moves of a plan, before the first receipt."""
+        """Record the new and former accounts of each move among the scenario's transactions.
+
+        If an investor moves from account A to B and later to C, C has the former accounts A and B.
+        """
         for step in plan:
+            # Only a move's transactions have a ``lane``, which names the investor and the accounts.
             if step.lane and step.type == "ACCOUNT_OPEN":
-                *sources, id_ = step.lane.accounts
-                self.planned_accounts[id_] = Account(
-                    id=id_, owner=step.lane.customer, custodian=step.party
+                *old_ids, new_id = step.lane.accounts
+                self.planned_accounts[new_id] = Account(
+                    id=new_id, owner=step.lane.customer, custodian=step.party
                 )
-                for source in sources:
-                    self._former[id_] |= {source, *self._former.get(source, ())} - {id_}
+                for old_id in old_ids:
+                    older_ids = self._former_accounts.get(old_id, ())
+                    self._former_accounts[new_id] |= {old_id, *older_ids} - {new_id}
 
     @property
     def _has_orders(self) -> bool:
-        return bool(self._latest or self._limits or self._books.orders or self._books.full_freezes)
+        """Whether there is any order to blame. Most runs have none, and skip the search."""
+        books = self._books
+        return bool(self._latest_orders or self._limit_orders or books.orders or books.full_freezes)
 
     def on_receipt(self, receipt: Receipt, request: Request, at_us: int) -> None:
-        """Note an order, or a refusal that an order explains."""
+        """Process the result of one transaction. If it succeeded and is an order, record the order.
+        If it failed, record the order that caused the failure, if there is such an order."""
         if receipt.code == codes.OK:
             if receipt.type == "SERIES_RESTRICT":
                 self._note_limits(receipt, body_in(request), at_us)
-            elif receipt.type in tx.RESTRAINTS:
+            elif receipt.type in tx.RESTRAINTS:  # the types of transaction that are orders
                 self._note_order(receipt, body_in(request))
+            # A new claim or a new right to mint cancels the earlier revocation.
             elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
             elif receipt.type == "MINTER_AUTHORISE":
                 if isinstance(grant := body_in(request), tx.MinterAuthorise):
                     self._minting_bans.pop((grant.party, grant.limit.asset), None)
             elif receipt.type == "DVP_MATCH":
-                self._matches.add(request.digest)
+                self._trade_matches.add(request.digest)
             if receipt.type in ("FREEZE", "UNFREEZE"):
                 self._note_freezes(at_us)
         elif self._has_orders:
             self._note_refusal(receipt, request)
 
     def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
-        if changes_custodian(self._books, body):  # a move is a forced transfer, but no seizure
+        """Record an order that the ledger has just executed."""
+        # A move uses the same transaction as a seizure, but the owner loses nothing.
+        if changes_custodian(self._books, body):
             return
         order = AuthorityOrder(receipt.type, receipt.client, getattr(body, "order", ""))
         target = getattr(body, "party", "")
@@ -124,19 +143,22 @@ class Blocking:
             order = replace(order, reference=body.series)
             self._halts[body.series].append(order)
         elif isinstance(body, tx.KeyRecover):
+            # The party is locked out if the new key differs from its key at the start of the run.
+            # An order that restores the original key ends the lockout.
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
             if any(party.id == target and party.public_key != body.public_key for party in parties):
                 self._lockouts[target] = order
-        self._latest[receipt.type, target] = self._latest[receipt.type, ""] = order
+        self._latest_orders[receipt.type, target] = self._latest_orders[receipt.type, ""] = order
 
     def _note_limits(self, receipt: Receipt, body: tx.Body | None, at_us: int) -> None:
+        """Record an order that sets or removes limits on the holders of a series."""
         if not isinstance(body, tx.SeriesRestrict):
             return
         self.restrictions_us[body.series].append(at_us)
-        orders = self._limits[body.series]
+        orders = self._limit_orders[body.series]
         for field, value in body.changes.items():
-            if value is None:
+            if value is None:  # the order removes this limit
                 orders.pop(LIMITS[field].code, None)
             else:
                 orders[LIMITS[field].code] = AuthorityOrder(
@@ -144,34 +166,46 @@ class Blocking:
                 )
 
     def _note_freezes(self, at_us: int) -> None:
-        """Note for each move whether one of its former accounts is now frozen, fully or in part."""
-        in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
-        for id_, former in self._former.items():
+        """Record for each move whether a former account is frozen at ``at_us``, fully or partly."""
+        # ``books.orders`` has the freezes of fixed amounts:
+        # (account, asset) -> (authority, reference) -> amount.
+        partial = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
+        for id_, former in self._former_accounts.items():
             freezes: list[AuthorityOrder] = []
             for account in sorted(former):
                 freezes += self._full_freezes(account)
-                freezes += (AuthorityOrder("FREEZE", *key) for key in in_part.get(account, ()))
+                freezes += (AuthorityOrder("FREEZE", *key) for key in partial.get(account, ()))
             self._former_freezes[id_][at_us] = next(iter(freezes), None)
 
     def _note_refusal(self, receipt: Receipt, request: Request) -> None:
+        """Find and record the order, if any, that made the ledger refuse a request.
+
+        The search must happen at once, because the order may be lifted before the run ends.
+        """
         body = body_in(request)
         key: Digest | str = request.digest
+        # Work out which transfers the request was meant to bring about.
         legs: list[Leg] = []
         if isinstance(body, tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
+            # A trade takes several requests, so the cause is recorded under the trade's id.
             if trade := self._books.trades.get(body.id):
                 key = trade.id
                 legs = [leg_of(trade.payment), leg_of(trade.delivery)]
         elif isinstance(body, tx.Bid | tx.BidReveal | tx.Subscribe):
+            # A bid transfers nothing yet. A leg of amount 0 has its accounts and series checked.
             legs = [Leg(body.cash_account, body.securities_account, self._series_of(body), 0)]
         elif row := row_of(self._books, body, 0):
+            # Any other request for a settlement, such as a payment. Its time doesn't matter here.
             legs = [leg for account in row.amounts for leg in row.legs(account)]
         order = self._order_against(legs, receipt.code)
+        # A ban on minting applies to the sender, so the search through the legs can't find it.
         if isinstance(body, tx.CashMint) and receipt.code in tx.RESTRAINTS["MINTER_REVOKE"].codes:
             order = self._minting_bans.get((receipt.client, body.amount.asset))
         if order:
-            self._refused[key] = order
+            self._refusal_causes[key] = order
 
     def _series_of(self, bid: tx.Bid | tx.BidReveal | tx.Subscribe) -> str:
+        """Return the id of the series that a bid is for; "" if its auction or offer is unknown."""
         books = self._books
         sale = (
             books.offers.get(bid.offer)
@@ -181,18 +215,28 @@ class Blocking:
         return sale.security.terms.id if sale else ""
 
     def on_ledger(self, row: Movement) -> Movement:
-        """Returns ``row`` with ``blocked_by`` set from the ledger's present state. Called when an
-        obligation ends, and for one that still waits."""
+        """Return ``row`` with the orders that block it in the ledger's present state.
+
+        This is for an obligation that the ledger has accepted, such as a queued payment. It is
+        called when the obligation ends, or at the end of the run if the obligation still waits.
+
+        For example, a payment from Bank A waits in the queue while A's account is frozen. The
+        result's ``blocked_by`` then has the freeze. That field has one entry for each blocked
+        account in ``row.amounts``, since a row such as a coupon pays many accounts.
+        """
+        # A row that has settled, or that was never meant to settle (is void), needs no reason.
         if not self._has_orders or row.settled_us is not None or row.is_void:
             return row
         code = row.ending.code if row.ending else ""
-        # The ledger settles queued payments and trades by itself, so they wait without a refusal.
-        is_queued = row.kind == "payment" or row.paid_by in self._matches
+        # A queued payment or trade waits silently, so it can be blocked without an error code.
+        is_queued = row.kind == "payment" or row.paid_by in self._trade_matches
         orders = {}
         for account in row.amounts:
             order = None
             if row.ending and row.ending.kind == "overruled":
-                order = self._latest.get((code, ""))
+                # Another party's transaction cancelled the trade. In this case ``code`` is that
+                # transaction's type, so blame the latest order of that type.
+                order = self._latest_orders.get((code, ""))
             elif code or is_queued:
                 order = self._order_against(row.legs(account), code)
             if order:
@@ -200,66 +244,83 @@ class Blocking:
         return replace(row, blocked_by=orders) if orders else row
 
     def refused(self, row: Movement) -> Movement:
-        """Returns ``row`` with ``blocked_by`` set if an order made the ledger refuse its request
-        or, for a trade, one of its later transactions."""
+        """Return ``row`` with the order that made one of its requests fail. Called after the run.
+
+        Normally ``on_receipt`` has already found the order. For example, it saw a payment refused
+        while the payer was frozen. In three other cases, the order is inferred here: a halted
+        series, a replaced key, and a freeze that prevented a move.
+        """
         if row.settled_us is not None or row.blocked_by:
             return row
+        # ``origin`` is the client's record of the request that was to create the settlement.
+        # Without that record, ``opened_by`` gives the request's digest.
         origin = row.plan.origin
-        order = self._refused.get(origin.digest if origin else row.opened_by)
-        if row.kind == "trade":
-            order = order or self._refused.get(row.reference)
-        # For a sale, only the error code is known. So name the halt only if the series had no
-        # other.
+        order = self._refusal_causes.get(origin.digest if origin else row.opened_by)
+        if row.kind == "trade":  # ``reference`` is the trade's id
+            order = order or self._refusal_causes.get(row.reference)
+        # The settlement, or an attempt at it, failed because the series was halted. The error code
+        # doesn't say by which order, so name the order only if there is just one candidate.
         ending, halts = row.ending or row.plan.attempt, self._halts.get(row.series, [])
         if ending and ending.code == codes.E_HALTED and len(set(halts)) == 1:
             order = order or halts[0]
-        # A request signed with a replaced key gets no result, or E_SIG if it was already in a
-        # block.
+        # The request was sent (it has a digest), but may have been signed with a replaced key. Such
+        # a request gets no result at all, or the code E_SIG if it was already in a block.
         if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
             order = order or self._lockouts.get(origin.plan.party)
+        # The request was given up without being sent, because a freeze prevented a move.
         if origin and origin.reason == codes.E_FROZEN and origin.refused_us:
             order = order or self._freeze_before_move(row, origin.refused_us)
         return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
 
     def _freeze_before_move(self, row: Movement, at_us: int) -> AuthorityOrder | None:
-        """Returns the freeze that was in force at ``at_us`` on a former account of the row's payer.
+        """Return the freeze that was in force at ``at_us`` on a former account of the row's payer.
 
-        No receipt shows this case: a frozen investor gets no new account, so the transactions for
-        that account are never sent.
+        For example, an investor is frozen before a move, so the new account is never opened. A
+        later payment from the new account is then never sent, and has no receipt to explain it.
         """
         for leg in (leg for account in row.amounts for leg in row.legs(account)):
             freezes = self._former_freezes.get(leg.source, {})
-            earlier = [order for since_us, order in freezes.items() if since_us <= at_us]
-            if earlier and earlier[-1]:
-                return earlier[-1]
+            history = [order for since_us, order in freezes.items() if since_us <= at_us]
+            if history and history[-1]:
+                return history[-1]
         return None
 
     def _account(self, id_: str) -> Account | None:
-        """Returns an account of the ledger, or one that a move has yet to open. The latter counts
-        only if its owner and custodian are registered."""
+        """Return an account of the ledger, or an account that a move has yet to open; else None.
+
+        An unopened account is returned only if the ledger knows its owner and its custodian.
+        """
         planned = self.planned_accounts.get(id_)
         if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
             return self._books.accounts.get(id_, planned)
         return self._books.accounts.get(id_)
 
     def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
-        """Returns the first order that now forbids one of the legs. If the ledger has refused them
-        with ``code``, only an order that can cause this code counts."""
+        """Return the first order that forbids one of the legs in the ledger's present state.
+
+        ``code`` is the error with which the ledger refused the legs, or "" if they are just
+        waiting. The order must fit that error. For example, if the payer is frozen but the error is
+        E_HALTED, the result is the halt of the series and not the freeze.
+        """
         for leg in legs:
-            # The ledger refuses an unopened account before it looks at orders. The code then says
-            # nothing about them, so any order counts.
-            planned = self.planned_accounts.keys() & {leg.source, leg.target}
-            is_hidden = not self._books.accounts.keys() >= planned
-            for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
-                if order and (is_hidden or not code or code in tx.RESTRAINTS[order.type].codes):
+            # The leg may use an account that a move has failed to open. The ledger reports the
+            # unknown account before it looks at any order, so the order need not fit the error.
+            new_ids = self.planned_accounts.keys() & {leg.source, leg.target}
+            any_counts = not code or any(id_ not in self._books.accounts for id_ in new_ids)
+            for order in (*self._on_funds(leg), *self._on_status(leg), *self._on_claims(leg)):
+                if order and (any_counts or code in tx.RESTRAINTS[order.type].codes):
                     return order
-            if order := self._limit_on(leg, code):
+            if order := self._limit_order(leg, code):
                 return order
         return None
 
-    def _limit_on(self, leg: Leg, code: str) -> AuthorityOrder | None:
-        """Returns the order that set a limit on holders which the leg would exceed, if any."""
-        orders = self._limits.get(leg.asset)
+    def _limit_order(self, leg: Leg, code: str) -> AuthorityOrder | None:
+        """Return the order that set a limit on holders which the leg would break, if any.
+
+        Each limit has its own error code, so a refusal's ``code`` identifies the order. A trade
+        that waits in the queue has no code, so the leg is tested against the limits instead.
+        """
+        orders = self._limit_orders.get(leg.asset)
         if not orders:
             return None
         if code:
@@ -267,10 +328,12 @@ class Blocking:
         books = self._books
         security = books.securities[leg.asset]
         seller, buyer = books.accounts.get(leg.source), books.accounts.get(leg.target)
-        # A queued trade has no code that names the limit. If some limits come from the series'
-        # original terms and not from orders, one of those may be the obstacle, so name no order.
+        # The test below tells only whether some limit is broken. If the series also has limits from
+        # its original terms, the broken limit may not come from an order, so blame no order.
         if not (seller and buyer) or len(orders) < len(security.terms.rules.limits):
             return None
+        # ``may_pass`` yields the limits on ownership that the transfer would break.
+        # ``may_part_with`` objects if the seller's minimum holding period is still running.
         objections = chain(
             may_pass(books, security, seller.owner, buyer.owner, leg.amount),
             may_part_with(books, security, seller.owner, leg.amount),
@@ -278,69 +341,91 @@ class Blocking:
         return next(iter(orders.values())) if next(objections, None) else None
 
     def _full_freezes(self, id_: str) -> Iterator[AuthorityOrder]:
+        """Yield the orders that freeze the whole account ``id_``, or all its owner's accounts."""
         if account := self._account(id_):
             for target in ((account.id, ""), ("", account.owner)):
-                for freeze in sorted(self._books.full_freezes.get(target, ())):
-                    yield AuthorityOrder("FREEZE", *freeze)
+                for authority, reference in sorted(self._books.full_freezes.get(target, ())):
+                    yield AuthorityOrder("FREEZE", authority, reference)
 
     def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
-        """Yield the freezes and seizures that keep a leg's source from paying."""
+        """Yield the freezes and seizures that keep a leg's source account from paying.
+
+        A freeze of the whole account always counts. An order that withholds a fixed amount counts
+        only if the payment would succeed with that amount. Suppose that a payment lacks 30. A
+        seizure of 80 is to blame, but a seizure of 10 is not. Several amounts are added up, and
+        the order that brings the sum to 30 is blamed.
+        """
         yield from self._full_freezes(leg.source)
-        # A partial freeze or a seizure is to blame only if its amount would have filled the gap.
         lacking = leg.amount - self._books.balances.get((leg.source, leg.asset, "free"), 0)
-        for amount, order in self._kept_back(leg.source, leg.asset):
+        for amount, order in self._withheld_funds(leg.source, leg.asset):
             if 0 < lacking <= amount:
                 yield order
             lacking -= amount
 
-    def _kept_back(self, source: str, asset: str) -> Iterator[tuple[int, AuthorityOrder]]:
-        """Yield (amount, order) for what is frozen in or was seized from an account, and from the
-        accounts that its owner has moved from."""
-        for id_ in (source, *sorted(self._former.get(source, ()))):
+    def _withheld_funds(self, source: str, asset: str) -> Iterator[tuple[int, AuthorityOrder]]:
+        """Yield (amount, order) for the funds that orders withhold from the account ``source``.
+
+        These include funds in the owner's former accounts, which a move would have brought along.
+        """
+        for id_ in (source, *sorted(self._former_accounts.get(source, ()))):
+            # A former account is completely frozen, so its whole balance is withheld.
             if id_ != source and (freeze := next(self._full_freezes(id_), None)):
                 yield self._books.balances.get((id_, asset, "free"), 0), freeze
+            # Fixed amounts are frozen. Their sum is attributed to the oldest of these freezes.
             if freezes := self._books.orders.get((id_, asset)):
                 yield sum(freezes.values()), AuthorityOrder("FREEZE", *next(iter(freezes)))
             if seized := self._seized[id_, asset]:
-                yield seized, self._latest["FORCED_TRANSFER", id_]
+                yield seized, self._latest_orders["FORCED_TRANSFER", id_]
 
-    def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
-        """Yield the orders that stop a leg by barring an owner, taking a custodian's licence,
-        pausing the ledger or halting the series. Yield None if the order itself was not seen."""
+    def _on_status(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
+        """Yield the orders that stop a leg whatever the balances are: an owner is barred, a
+        custodian has lost its licence, the ledger is paused, or the series is halted.
+
+        The item is None if such a state exists, but no recorded order has caused it.
+        """
         books = self._books
         for account in filter(None, map(self._account, (leg.source, leg.target))):
             if account.owner in books.barred:
-                yield self._latest.get(("PARTY_BAR", account.owner))
-            firm = books.keeper_of(account)
+                yield self._latest_orders.get(("PARTY_BAR", account.owner))
+            firm = books.keeper_of(account)  # the exchange whose licence covers the account
             if firm and firm.licence in LOST_LICENCES:
-                yield self._latest.get(("LICENCE_SET", firm.id))
+                yield self._latest_orders.get(("LICENCE_SET", firm.id))
         if books.paused_since_us is not None:
-            yield self._latest.get(("PAUSE", ""))
+            yield self._latest_orders.get(("PAUSE", ""))
         if leg.asset in self._halts and books.securities[leg.asset].halted:
             yield self._halts[leg.asset][-1]
 
     def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
-        """Yield the orders that revoked a claim which the leg needs, unless the party has a valid
-        claim of that kind from another issuer."""
+        """Yield the orders that revoked a claim which the leg needs, such as the attestation of the
+        receiver's identity."""
         books = self._books
         source, target = self._account(leg.source), self._account(leg.target)
-        giver, taker = (account.owner if account else "" for account in (source, target))
+        sender, receiver = (account.owner if account else "" for account in (source, target))
         security = books.securities.get(leg.asset)
-        for claim in claims_needed(giver, taker, leg, security.terms.rules if security else None):
+        rules = security.terms.rules if security else None
+        for claim in claims_needed(sender, receiver, leg, rules):
             owner, topic, _ = claim
+            # The revocation is harmless if the party's own record marks its identity as verified.
             if claim not in self._revoked or (topic == IDENTITY and books.party(owner).verified):
                 continue
+            # It is also harmless if the party has the same claim from another issuer.
             if not valid_claims(books, *claim):
                 yield self._revoked[claim]
 
 
 def claims_needed(
-    giver: str, taker: str, leg: Leg, rules: Rules | None
+    sender: str, receiver: str, leg: Leg, rules: Rules | None
 ) -> list[tuple[str, str, str]]:
-    """(subject, topic, scope) of the claims that a leg between two owners needs."""
-    needed = [(giver, IDENTITY, ""), (taker, IDENTITY, "")]
+    """Return the claims (attestations about parties) that the ledger requires for a leg.
+
+    Each claim is (party, topic, scope), where the scope is a series, or "" for a general claim.
+    Both owners always need a verified identity. ``rules`` are the transfer rules of the leg's
+    series, or None for cash. They may require further claims of the receiver, and an approval for
+    the sender.
+    """
+    needed = [(sender, IDENTITY, ""), (receiver, IDENTITY, "")]
     if rules:
-        needed += [(taker, topic, "") for topic in rules.topics]
-        if rules.approval and leg.amount:  # a bid needs none
-            needed.append((giver, APPROVAL, leg.asset))
+        needed += [(receiver, topic, "") for topic in rules.topics]
+        if rules.approval and leg.amount:  # a bid has the amount 0, and needs no approval
+            needed.append((sender, APPROVAL, leg.asset))
     return needed
