@@ -1,17 +1,19 @@
-"""Decides when a client retransmits each of its outstanding requests (PBFT rule 21).
+"""Decides when a client retransmits each request for which it has no result yet (PBFT rule 21).
+
+With a request time-out of 2 s, a request that is sent at 0 s and gets no result is retransmitted at
+2 s, 6 s, 10 s and so on: the interval doubles once. In a long outage the interval grows further, up
+to ``max_retry_us``.
 
 A late result may mean that the network is overloaded, and retransmissions would make that worse. So
 two limits apply:
 
-- No request is retransmitted while results of earlier ones keep arriving.
-- After their first retransmission, all requests but the oldest share a small budget. Those that
-  exceed it are *skipped*, and are *made up* (sent late) once a result shows that service is back.
+- While results keep arriving, the network is merely slow, and retransmissions are put off.
+- Second and later retransmissions are rate-limited, except for the client's oldest request. A
+  retransmission that exceeds the rate is *skipped*. The client sends a skipped request as soon as a
+  result shows that the service is back.
 
-Validators serve a client in order. So if a later request is final already, the earlier one or its
-replies were lost, and neither limit applies to it.
-
-The interval starts at the request time-out, and doubles. In a long outage it grows further, up to
-``max_retry_us``.
+Validators serve a client's requests in order. So if request 8 has its result and request 7 doesn't,
+request 7 or its replies were lost. Neither limit applies to such a request.
 """
 
 from __future__ import annotations
@@ -31,9 +33,11 @@ MAX_DOUBLINGS: Final = 1
 """How often the retransmission interval may double. The cap is low, because after a fault has
 ended, a request may wait a whole interval before it is sent again."""
 REPEATS_PER_TIMEOUT: Final = 8
-"""The budget: how many repeated retransmissions a time-out allows, besides those of the oldest."""
+"""The rate limit: the number of second or later retransmissions that a client may send per request
+time-out. Those of its oldest request aren't counted."""
 SILENCE_SHARE: Final = 32
-"""In a long outage, the retransmission interval grows to the outage's length divided by this."""
+"""In a long outage, the retransmission interval is the outage's length so far divided by this. For
+example, it is 10 s after 320 s without a result, if ``max_retry_us`` allows that much."""
 
 
 def max_retry_us(parameters: Parameters) -> int:
@@ -44,7 +48,7 @@ def max_retry_us(parameters: Parameters) -> int:
 
 
 class Outstanding:
-    """A request that is not final yet, with its transmissions and the replies so far."""
+    """A request that has no result yet, with its transmissions and the replies so far."""
 
     __slots__ = (
         "answers",
@@ -61,97 +65,118 @@ class Outstanding:
     def __init__(self, request: Request, due_us: int) -> None:
         self.request = request
         self.since_us = self.due_us = due_us
-        """When the request first became overdue, and when it is next to be retransmitted."""
+        """``since_us`` is when the request's first time-out expires, and never changes. ``due_us``
+        is the time of the next retransmission."""
         self.sent = 1
         """The number of transmissions so far."""
         self.skipped = self.made_up = False
-        """Whether the budget caused the last retransmission to be skipped, and whether ``make_up``
-        has ever sent this request."""
+        """``skipped`` says that the rate limit suppressed the latest retransmission. ``made_up``
+        says that ``make_up`` has sent the request, which it does at most once."""
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
+        """The view that each validator reported in its reply."""
         self.later: dict[NodeId, Reply] = {}
-        """Unverified replies from a later, not yet proven epoch, by claimed sender."""
+        """Replies from a later epoch (validator set) than the client knows, by claimed sender. They
+        are kept unverified until the client has a proof of who the new validators are."""
 
 
 class RetrySchedule:
-    """The due times of a client's requests, and its timer. All times are monotonic local time."""
+    """Keeps the time at which each of a client's requests is due for retransmission.
+
+    When the timer fires, the client calls ``take_due``, sends the requests that it gets, and calls
+    ``set_timer``. When a result arrives, it calls ``on_result``, ``make_up`` and ``end_back_off``.
+    Methods that return effects leave it to the caller to carry them out. All times are on the
+    client's monotonic clock.
+    """
 
     def __init__(self, parameters: Parameters, outstanding: Mapping[int, Outstanding]) -> None:
         """``outstanding`` is the client's own table of requests by number, oldest first."""
         self.timeout_us: Final = parameters.request_timeout_us
         assert self.timeout_us > 0, "a client that never waits floods"
         self._max_retry_us: Final = max_retry_us(parameters)
+        # The interval grows in a long outage only if its maximum exceeds the doubled time-out.
         grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
         self._growth_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
         """How long an outage must last until the interval has reached its maximum."""
         self._outstanding: Final = outstanding
         self.timer_due_us: int | None = None
         self._highest_final = 0
+        """The highest number of a request that has its result; 0 before the first result."""
         self._quiet_until_us = 0
-        """Half a time-out after the last result; until then, the network is assumed to work."""
+        """Half a time-out after the latest result. Until then, retransmissions are put off."""
         self._next_repeat_us = 0
-        """When the budget allows the next repeated retransmission."""
+        """When the rate limit allows the next retransmission."""
         self._has_skipped = self._has_backed_off = False
-        self._late_us = 0
-        """The delay with which the timer fired, the last time that the oldest request was due."""
+        """Whether ``make_up`` and ``end_back_off``, respectively, may have something to do."""
+        self._timer_delay_us = 0
+        """How late the timer fired, the last time that the oldest request was due."""
 
     def on_sent(self, now_us: int) -> list[Effect]:
         """Set the timer for new requests, unless it fires by their due time anyway."""
         return self._fire_within(now_us, self.timeout_us)
 
     def on_result(self, number: int, now_us: int) -> None:
-        """Note that a request is final, which shows that the network serves."""
+        """Note that the request ``number`` has its result, which shows that the network works."""
         self._highest_final = max(self._highest_final, number)
         self._quiet_until_us = now_us + self.timeout_us // 2
 
     def make_up(self) -> list[Request]:
-        """Return, once each, the requests whose retransmission the rate limit had skipped."""
+        """Return the requests whose retransmission the rate limit has skipped, so that the client
+        can send them now. Each request is returned at most once in its life."""
         if not self._has_skipped:
             return []
         self._has_skipped = False
         requests = []
-        for open_ in self._outstanding.values():
-            if open_.skipped and not open_.made_up:
-                open_.made_up = True
-                requests.append(open_.request)
+        for pending in self._outstanding.values():
+            if pending.skipped and not pending.made_up:
+                pending.made_up = True
+                requests.append(pending.request)
         return requests
 
     def end_back_off(self, now_us: int) -> list[Effect]:
-        """Return to the usual retransmission interval, because the outage is over."""
+        """Shorten the intervals that grew during a long outage, because a result has arrived. Each
+        request becomes due within the usual interval again."""
         if not self._has_backed_off:
             return []
         self._has_backed_off = False
         interval_us = self.timeout_us << MAX_DOUBLINGS
-        for open_ in self._outstanding.values():
-            open_.due_us = min(open_.due_us, now_us + interval_us)
+        for pending in self._outstanding.values():
+            pending.due_us = min(pending.due_us, now_us + interval_us)
         return self._fire_within(now_us, interval_us)
 
     def _fire_within(self, now_us: int, interval_us: int) -> list[Effect]:
+        """Set the timer to fire after ``interval_us``, unless it will fire by then anyway."""
         if self.timer_due_us is not None and self.timer_due_us <= now_us + interval_us:
             return []
         self.timer_due_us = now_us + interval_us
         return [SetTimer(RETRANSMIT, interval_us)]
 
     def take_due(self, now_us: int) -> list[Outstanding]:
-        """Return the requests to retransmit now, and give every overdue one a new due time."""
+        """Return the requests to retransmit now, and give every overdue request a new due time.
+
+        Suppose that requests 1 to 100 are all due for their second retransmission, and no result
+        has arrived. Request 1 is returned because it is the oldest, and request 2 because the rate
+        limit allows one more at this instant. The other 98 are skipped until the next interval.
+        """
         due = []
         oldest = next(iter(self._outstanding.values()), None)
+        # Remember how late the timer is, because ``idle`` must report the timer's real period.
         if oldest is not None and oldest.due_us <= now_us:
-            self._late_us = now_us - oldest.due_us
-        for open_ in self._outstanding.values():
-            if open_.due_us <= now_us and not self._holds_back(open_, now_us):
-                interval_us = self.timeout_us << min(open_.sent, MAX_DOUBLINGS)
-                open_.due_us = now_us + max(interval_us, self._outage_us(open_, now_us))
-                open_.sent += 1
-                open_.skipped = False
-                due.append(open_)
+            self._timer_delay_us = now_us - oldest.due_us
+        for pending in self._outstanding.values():
+            if pending.due_us <= now_us and not self._defer_if_limited(pending, now_us):
+                interval_us = self.timeout_us << min(pending.sent, MAX_DOUBLINGS)
+                pending.due_us = now_us + max(interval_us, self._long_interval_us(pending, now_us))
+                pending.sent += 1
+                pending.skipped = False
+                due.append(pending)
         return due
 
     def set_timer(self, now_us: int) -> list[Effect]:
         """Set the timer to the earliest due time, after ``take_due``."""
         self.timer_due_us = min(
-            (open_.due_us for open_ in self._outstanding.values()), default=None
+            (pending.due_us for pending in self._outstanding.values()), default=None
         )
         if self.timer_due_us is None:
             return []
@@ -162,76 +187,97 @@ class RetrySchedule:
         self.timer_due_us = None
         return CancelTimer(RETRANSMIT)
 
-    def _holds_back(self, open_: Outstanding, now_us: int) -> bool:
-        """Whether to skip this retransmission of an overdue request; if so, set a new due time."""
-        number = open_.request.number
+    def _defer_if_limited(self, pending: Outstanding, now_us: int) -> bool:
+        """Apply the two limits to an overdue request. If a limit forbids retransmitting it now,
+        give the request a later due time and return True."""
+        number = pending.request.number
+        # A later request has its result, so this request or its replies were lost.
         if number < self._highest_final:
             return False
+        # A result has just arrived, so this request's result may be on its way.
         if now_us < self._quiet_until_us:
-            open_.due_us = self._quiet_until_us
+            pending.due_us = self._quiet_until_us
             return True
-        if open_.sent == 1 or number == next(iter(self._outstanding)):
+        # The rate limit spares each request's first retransmission, and the oldest request.
+        if pending.sent == 1 or number == next(iter(self._outstanding)):
             return False
-        interval_us = max(self.timeout_us << MAX_DOUBLINGS, self._outage_us(open_, now_us))
+        interval_us = max(self.timeout_us << MAX_DOUBLINGS, self._long_interval_us(pending, now_us))
+        # The rate limit allows this retransmission, and then requires a pause. The pause is usually
+        # an eighth of the time-out. In a long outage, it grows along with the interval.
         if now_us >= self._next_repeat_us:
             self._next_repeat_us = now_us + (interval_us >> MAX_DOUBLINGS) // REPEATS_PER_TIMEOUT
             return False
-        open_.skipped = self._has_skipped = True
-        open_.due_us = now_us + interval_us
+        # The pause isn't over, so skip this retransmission.
+        pending.skipped = self._has_skipped = True
+        pending.due_us = now_us + interval_us
         return True
 
-    def _outage_us(self, open_: Outstanding, now_us: int) -> int:
-        """The retransmission interval during an outage: a capped fraction of the request's wait."""
-        silent_us = now_us - max(open_.since_us, self._quiet_until_us)
-        self._has_backed_off |= silent_us // SILENCE_SHARE > self.timeout_us << MAX_DOUBLINGS
+    def _long_interval_us(self, pending: Outstanding, now_us: int) -> int:
+        """Return the interval that suits the outage so far: 1/32 of the time for which the request
+        has been overdue without any result arriving, but at most ``max_retry_us``."""
+        silent_us = now_us - max(pending.since_us, self._quiet_until_us)
+        if silent_us // SILENCE_SHARE > self.timeout_us << MAX_DOUBLINGS:
+            self._has_backed_off = True  # ``end_back_off`` must shorten the interval again
         return min(silent_us // SILENCE_SHARE, self._max_retry_us)
 
-    # In a long outage, retransmissions become periodic. The simulator then jumps over many periods
-    # at once, and uses the following methods to detect that state and to account for the jump.
+    # In a long outage, the client ends up retransmitting the same requests at a fixed interval. The
+    # simulator saves work by leaving out these repetitions, in two ways:
+    # - If all nodes only repeat themselves, it moves the clock ahead (``idle`` and ``postpone``).
+    # - Otherwise it may stop this client's timer, and later count what the client would have sent
+    #   (``is_steady`` and ``repeat_until``).
 
     def idle(self, now_us: int) -> Idle | None:
-        """Describes the periodic state, for the simulator; None while the interval still grows."""
-        # After the growth ends, allow two more intervals until every request is on the longest one.
+        """Tell the simulator that the client only repeats itself, and with which period. Return
+        None while the interval may still grow."""
+        # A request gets the longest interval only when it is next due, so allow two more intervals.
         if self._silent_us(now_us) <= self._growth_us + 2 * self._max_retry_us:
             return None
-        state = [(number, len(open_.answers)) for number, open_ in self._outstanding.items()]
-        return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
+        # The simulator moves the clock only if this state stays the same for a whole period.
+        state = [(number, len(pending.answers)) for number, pending in self._outstanding.items()]
+        return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._timer_delay_us})
 
     def postpone(self, moved_us: int, periods: int) -> None:
-        """Account for a jump of ``moved_us``, during which the timer would have fired ``periods``
-        times."""
-        for open_ in self._outstanding.values():
-            open_.due_us += moved_us
-            if not open_.skipped:
-                open_.sent += periods
+        """Move all due times ahead by ``moved_us``, because the simulator has moved the clock. The
+        timer would have fired ``periods`` times meanwhile, so count those retransmissions."""
+        for pending in self._outstanding.values():
+            pending.due_us += moved_us
+            if not pending.skipped:
+                pending.sent += periods
         self._next_repeat_us += moved_us
         if self.timer_due_us is not None:
             self.timer_due_us += moved_us
 
     def is_steady(self, now_us: int) -> bool:
-        """Whether all requests have reached the longest interval."""
-        if not all(open_.sent > 2 or open_.skipped for open_ in self._outstanding.values()):
+        """Whether all requests are repeated at the longest interval. Each must be past its second
+        retransmission or have been skipped, and the outage must have lasted long enough."""
+        if not all(pending.sent > 2 or pending.skipped for pending in self._outstanding.values()):
             return False
         return self._silent_us(now_us) > self._growth_us
 
     def repeat_until(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
-        """Treat all periodic retransmissions before ``now_us`` as sent. Returns (request, number of
-        retransmissions) pairs, and the time until the timer is next due."""
+        """Count the retransmissions that were due before ``now_us``, while the timer was stopped.
+
+        Returns a list of (request, number of retransmissions), and the time until the timer is next
+        due. For example, a request was due at 100 s, the interval is 10 s, and ``now_us`` is 125 s.
+        The request counts as sent 3 times (at 100, 110 and 120 s), and is next due in 5 s.
+        """
         interval_us = self._max_retry_us
         repeats = []
-        for open_ in self._outstanding.values():
-            if open_.due_us < now_us:
+        for pending in self._outstanding.values():
+            if pending.due_us < now_us:
                 # The number of intervals from the due time until now, rounded up.
-                times = -((open_.due_us - now_us) // interval_us)
-                open_.due_us += times * interval_us
+                times = -((pending.due_us - now_us) // interval_us)
+                pending.due_us += times * interval_us
                 self._has_backed_off = True
-                if not open_.skipped:
-                    open_.sent += times
-                    repeats.append((open_.request, times))
-        self.timer_due_us = min(open_.due_us for open_ in self._outstanding.values())
+                # A request that the rate limit has skipped is taken to be skipped each time.
+                if not pending.skipped:
+                    pending.sent += times
+                    repeats.append((pending.request, times))
+        self.timer_due_us = min(pending.due_us for pending in self._outstanding.values())
         return repeats, self.timer_due_us - now_us
 
     def _silent_us(self, now_us: int) -> int:
-        """The time for which the client has had neither a result nor a new overdue request."""
-        since_us = max((open_.since_us for open_ in self._outstanding.values()), default=0)
+        """The length of the outage so far. It counts from the newest request's first time-out, or
+        from the end of the pause after the latest result, whichever is later."""
+        since_us = max((pending.since_us for pending in self._outstanding.values()), default=0)
         return now_us - max(since_us, self._quiet_until_us)

@@ -1,14 +1,24 @@
-"""Reads the records below a table's header, skipping titles, totals and notes.
+"""Turns the rows of a user's CSV file or worksheet into records, without titles, notes and totals.
 
-The reader of each kind of data file lists the ``Column``s that it expects, calls ``read`` with the
-header and the file's options, and converts the resulting records. It must also pass the table to
-``unused.account_for``. ``header.places`` maps a column's index to its (key, unit). A sheet with a
-``separator`` is from a text file, and one without is from a workbook.
+    1  Holdings at 31 March
+    2  Owner,Currency,Amount
+    3  Bank A,EUR,100
+    4  Bank B,EUR,250
+    5  Total,EUR,350
+    6  Source: central bank
 
-The options come from the scenario. ``skip`` leaves out lines, and ``where`` selects rows by a
-column's value, as in ``where = { Currency = "EUR" }``, or by their *section*: the last heading
-above them. A row is *doubtful* if it may be a total of other rows, and *damaged* if a merged cell
-or a stray comma makes its amount unreliable.
+Here, ``read`` returns a ``Table`` with records for lines 3 and 4. The caller has already found the
+header (line 2), and lists the ``Column``s that it expects. Afterwards, it converts the records, and
+must call ``unused.account_for``, which checks that no important column was left unread.
+
+The scenario can give options for the file. Two of them matter throughout this module:
+
+- ``skip = [4]`` leaves out lines.
+- ``where = { Currency = "EUR" }`` selects rows by a column's value. The special key "section"
+  selects rows by the nearest heading above them.
+
+Where the file is ambiguous, the code raises ``OptionNeeded``, an error that tells the user which
+option would settle the question. ``options.summary`` collects notes and warnings for the user.
 """
 
 from __future__ import annotations
@@ -49,12 +59,20 @@ MAX_AREA: Final = 10_000_000
 """The limit on records times unread columns. It bounds the work for a file with one very long
 row."""
 
+# Matches "Source: ...", "Notes: ...", and a footnote without digits that begins with "*" or "# ".
 _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
 _YEAR: Final = re.compile(r"\b\d{4}\b")
 
 
 def read(header: Header, columns: tuple[Column, ...], options: Reading, size: int = 1) -> Table:
-    """Parse the rows below a header: at most ``size * MAX_ROWS`` records. Raises ``FileError``."""
+    """Read the rows below a header into a ``Table``. Raises ``FileError``.
+
+    The steps are: drop titles and notes, infer how numbers and dates are written, drop totals,
+    apply ``where``, and check the rows that remain. The table may have ``size * MAX_ROWS`` records;
+    kinds of file that are usually long, such as logs, pass a ``size`` above 1.
+    """
+    # ``places`` maps the index of each recognised column to (key, unit in the header), such as
+    # 2 -> ("amount", "eur"). ``sheet.separator`` is "" for a workbook, and "," or the like for CSV.
     sheet, places = header.sheet, header.places
     options.summary.sheet = sheet.name
     skip = SkippedLines(options)
@@ -62,22 +80,24 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     units = {key: unit for key, unit in places.values() if unit}
     # The first row may hold units, such as "EUR million", which add to those in the header.
     if rows and _is_units(rows[0], places, columns):
-        for number, (key, _) in places.items():
-            if number < len(rows[0].cells) and rows[0].cells[number]:
-                both = f"{units.get(key, '')} {words(rows[0].cells[number])}".split()
-                units[key] = " ".join(dict.fromkeys(both))
+        for index, (key, _) in places.items():
+            if index < len(rows[0].cells) and rows[0].cells[index]:
+                unit_words = f"{units.get(key, '')} {words(rows[0].cells[index])}".split()
+                units[key] = " ".join(dict.fromkeys(unit_words))
         del rows[0]
+    # Begin the list of titles and notes with the rows above the header (index -1: no header).
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     if remarks:
         options.summary.note(f"skipped as titles: {listed(quoted(row.text) for row in remarks)}")
-    records, damaged = _records(header, rows, columns, options, remarks)
+    records, damaged = _parse_rows(header, rows, columns, options, remarks)
     # ``size`` can at most double the limit for a workbook.
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
         raise too_large(limit, "rows")
     names = header.names
-    apply_nil_names(records, options)
-    # ``where`` can be applied only after the totals are found, and finding them needs the number
-    # format. So formats are inferred from a guess at the rows that ``where`` will select.
+    apply_nil_names(records, options)  # for amounts such as "N/A" that the user declares to be nil
+    # Number and date formats should be inferred from the rows that ``where`` selects. But ``where``
+    # is applied after the totals are found, and finding totals needs the number format. So guess
+    # which rows ``where`` will select, and prefer those.
     likely, others = _likely_selection(records, header, options)
     table = Table(
         records=tuple(records),
@@ -91,40 +111,49 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         headers={key: names[number] for number, (key, _) in places.items()},
     )
     _check_options(table, names, options)
+    # Drop the totals. A total may include rows that the user skips, so those rows are needed too.
+    # ``doubts`` has the rows that may be either totals or records; they stay in ``records``.
     skipped = [_record(row, places) for row in sheet.rows[header.index + 1 :] if row.line in skip]
     hidden = {row.line for row in rows if row.is_hidden}
-    # Separate the rows of totals from the records. The check for double counting below needs them.
     records, doubts = without_totals(
         table, columns, skipped, [row.line for row in remarks], options
     )
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
-    selecting = _selecting_columns(header, options)
+    where_columns = _selecting_columns(header, options)
+    # A workbook may have formulas without a stored result. ``where`` can't compare such a cell.
     if not sheet.separator:
-        for record, index in product(records, selecting):
+        for record, index in product(records, where_columns):
             record.refuse_uncalculated(index)
+    # Keep the totals for the check for double counting below. The option ``lines`` lets the user
+    # declare a line to be a total, as in ``lines = { 14 = "total" }``, even a line that is skipped.
     has_totals = len(records) < len(table.records) or "total" in options.lines.values()
     non_total_lines = {record.line for record in records}
     totals = [record for record in table.records if record.line not in non_total_lines]
     totals += [record for record in skipped if options.lines.get(str(record.line)) == "total"]
     skipped = [record for record in skipped if options.lines.get(str(record.line)) != "total"]
     table = replace(table, records=tuple(records))
-    # Apply `where`. Only the rows that it selects must be free of damage and doubt.
+    # Apply ``where``. An unreliable amount or a possible total is an error only in a selected row.
     records = _selected(records, header, doubts.lines, options)
-    lines = {record.line for record in records}
-    _refuse_doubtful(lines, damaged, doubts, hidden, options)
+    selected_lines = {record.line for record in records}
+    _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
     if not sheet.separator:
         for record, index in product(records, places):
             record.refuse_uncalculated(index)
+    # ``where`` has left out a possible total. Warn if that may be a total of the selected rows too.
     for record in table.records:
-        if record.line in doubts.questions and record.line not in lines:
-            doubts.warn_if_total_of_groups(record, selecting, options)
+        if record.line in doubts.questions and record.line not in selected_lines:
+            doubts.warn_if_total_of_groups(record, where_columns, options)
+    # If the table has amounts that can be added up, look for rows that are counted twice. In a
+    # table without known totals, ``question_sum`` first looks for a last or first row that is the
+    # sum of the others. If it reports such a row, the general check isn't needed.
     if any(column.summed for column in columns):
         if has_totals or not question_sum(table, records, options):
-            doubt_double_counting(table, totals, skipped, lines, header, options)
+            doubt_double_counting(table, totals, skipped, selected_lines, header, options)
         if options.skip:
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
-    # Record what the reader and the summary need to know about the remaining rows.
+    # Note what the caller and the summary need: the number of rows, the hidden rows among them, the
+    # unrecognised columns that have content, and a workbook's cell formats.
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     if hidden:
@@ -134,8 +163,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         raise too_large(size * MAX_AREA, "cells, counting empty ones")
     table = replace(table, records=tuple(records), unread=unread)
     if not sheet.separator:
-        for number, (key, _) in places.items():
-            table.formats[number + 1] = frozenset(cell.format for cell in table.column(key))
+        for index, (key, _) in places.items():
+            table.formats[index + 1] = frozenset(cell.format for cell in table.column(key))
     warn_of_unused_defaults(table, options)
     return table
 
@@ -147,7 +176,12 @@ def _refuse_doubtful(
     hidden: set[int],
     options: Reading,
 ) -> None:
-    """Raises ``FileError`` for a ``selected`` line that is damaged, or that may be a total."""
+    """Raises ``FileError`` if one of the ``selected`` lines can't be trusted as a record.
+
+    ``damaged`` has the error of each line whose amount is unreliable. ``doubts`` has the lines that
+    may be totals, and ``doubts.ask`` asks the user to decide. ``hidden`` has the lines that a
+    workbook hides.
+    """
     if lines := selected.intersection(damaged):
         raise damaged[min(lines)]
     try:
@@ -166,7 +200,8 @@ def _selecting_columns(header: Header, options: Reading) -> list[int]:
 
 
 def _check_options(table: Table, names: list[str], options: Reading) -> None:
-    """Raises ``FileError`` for an entry of ``ignore`` or ``units`` that names nothing."""
+    """Raises ``FileError`` if the option ``ignore`` or ``units`` names a column that the table
+    lacks. ``ignore`` may also name the headings (``SECTION``) or all other columns (``REST``)."""
     known = set(map(header_key, names))
     for name in options.ignore:
         if name not in (SECTION, REST) and header_key(name) not in known:
@@ -177,6 +212,7 @@ def _check_options(table: Table, names: list[str], options: Reading) -> None:
 
 
 def _record(row: SheetRow, places: Places, section: str = "") -> Record:
+    """Return a row as a record, which has the filled cells of the recognised columns by key."""
     cells = {
         key: CellEntry(row.cells[n], row.line, n + 1, row.formats[n] if row.formats else "")
         for n, (key, _) in places.items()
@@ -185,47 +221,56 @@ def _record(row: SheetRow, places: Places, section: str = "") -> Record:
     return Record(row.line, cells, row.cells, section)
 
 
-def _records(
+def _parse_rows(
     header: Header,
     rows: list[SheetRow],
     columns: tuple[Column, ...],
     options: Reading,
     remarks: list[SheetRow],
 ) -> tuple[list[Record], dict[int, FileError]]:
-    """Turn the rows into records, and append those that are notes to ``remarks``.
+    """Turn the rows into records, and append the notes and headings among them to ``remarks``.
 
-    A damaged row raises ``FileError``, unless ``where`` might still leave it out. Its error is then
-    returned, in a dict by line."""
+    Returns the records, and a dict from line to error for the *damaged* rows. A row is damaged if
+    a merged cell or a stray comma makes its amount unreliable. Normally, such a row raises its
+    ``FileError`` at once. With ``where``, the row may never be used, so the error is only returned.
+    """
     damaged: dict[int, FileError] = {}
-    last_selecting = max(_selecting_columns(header, options), default=0)
-    title, section = header.title, remarks[-1].text if remarks else ""
+    last_where_index = max(_selecting_columns(header, options), default=0)
+    # ``section`` is the latest heading. The last title above the header counts as the first one.
+    header_cells, section = header.title, remarks[-1].text if remarks else ""
+    # The option ``defaults`` fills empty cells. Line 0 and column 0 mean "not from the file".
     defaults = {key: CellEntry(value, 0, 0) for key, value in options.defaults.items()}
-    summed = {n for n, (key, _) in header.places.items() if key in ("amount", "quantity")}
+    amounts = {n for n, (key, _) in header.places.items() if key in ("amount", "quantity")}
     needs_several = sum(column.required for column in columns) > 1
-    records, skipped, titles = [], [], len(remarks)
+    records, skipped, title_count = [], [], len(remarks)
     for row in rows:
         if row.unclosed:
             text = "a quotation mark is never closed; add or remove one"
             raise FileError(text, row.line, len(row.cells), Remedy.STATED)
-        if summed.isdisjoint(row.merged) and _is_note(row, options, needs_several=needs_several):
+        # A note or heading. A row whose amount is merged with the cell above is never a note.
+        if amounts.isdisjoint(row.merged) and _is_note(row, options, needs_several=needs_several):
             remarks.append(row)
             section = row.text
             skipped.append(row.line)
-        elif row.cells == title:
+        # The header is repeated, as at the top of each printed page.
+        elif row.cells == header_cells:
             skipped.append(row.line)
         else:
             record = _record(row, header.places, section)
-            if merged := summed.intersection(row.merged):
+            # One amount spans several rows, so each of those rows would count it in full.
+            if merged := amounts.intersection(row.merged):
                 text = "the amount's cell is merged with the one above; unmerge them"
                 error = FileError(text, row.line, min(merged) + 1)
                 if not options.where:
                     raise error
                 damaged[row.line] = error
-            if header.sheet.separator == "," and any(row.cells[len(title) :]):
+            # The row is longer than the header. An unquoted 1,500 may have become two cells.
+            if header.sheet.separator == "," and any(row.cells[len(header_cells) :]):
                 numeric = (record.cells.get(column.key) for column in columns if column.numeric)
                 if split := _split_number(row, filter(None, numeric)):
-                    # The split has shifted the later cells, so ``where`` can't rely on those.
-                    if not options.where or split.column <= last_selecting:
+                    # The extra cell shifts all later cells. If ``where`` tests one of those, it
+                    # can't tell whether the row is needed, so the error can't wait.
+                    if not options.where or split.column <= last_where_index:
                         raise split
                     damaged[row.line] = split
             records.append(replace(record, cells=defaults | record.cells) if defaults else record)
@@ -234,7 +279,7 @@ def _records(
         raise OptionNeeded(text, long[0], skip=long)
     if skipped:
         options.summary.note(f"skipped as notes: line {listed(skipped)}")
-    if notes := [quoted(row.text) for row in remarks[titles:]]:
+    if notes := [quoted(row.text) for row in remarks[title_count:]]:
         options.summary.note(f"the notes say: {listed(notes)}")
     return records, damaged
 
@@ -242,33 +287,44 @@ def _records(
 def _selected(
     records: list[Record], header: Header, doubtful: Collection[int], options: Reading
 ) -> list[Record]:
-    """The records that ``where`` selects. ``doubtful`` has the lines that may be totals. Raises
-    ``FileError`` if ``where`` names an unknown column, or a value that no row has."""
+    """Return the records that match every entry of ``where``.
+
+    ``{ Currency = "EUR|USD" }`` keeps the rows with EUR or USD in the column Currency. Values are
+    compared ``folded``, that is, without letter case and spaces. ``doubtful`` has the lines that
+    may be totals. Raises ``FileError`` for an unknown column, or for a value that no row has.
+    """
     names = header.names
     for name, value in options.where.items():
+        # Find the column, preferring an exact match. The key "section" needs no column.
         indexes = [n for n, title in enumerate(names) if title == name]
         indexes += [n for n, title in enumerate(names) if same(title, name)]
         if not indexes and name != SECTION:
             text = f'where names the unknown column "{name}"{did_you_mean(name, names)}'
             raise FileError(text, remedy=Remedy.OPTION)
+        # Collect the text to compare for each record: its cell in that column, or else its heading.
         shown = _shown_ids(header, indexes[0], value) if indexes else {}
         cells = [
             shown.get(record.line, record.at(indexes[0])) if indexes else record.section
             for record in records
         ]
         labels = [cell for cell in cells if cell]
-        # A "|" separates alternatives, unless a cell has the whole value.
+        # "EUR|USD" means either value, unless some cell literally contains "EUR|USD".
         wanted = [value] if folded(value) in map(folded, set(cells)) else value.split("|")
         keys = set(map(folded, wanted))
         chosen = {cell for cell in set(cells) if folded(cell) in keys}
-        repeated = _repeated(cells)
+        # A table may write "EUR" only in the first row of a group, and leave the cells below empty.
+        # The option ``blanks`` says whether empty cells repeat the cell above.
+        repeated = _filled_down(cells)
         if options.blanks == "repeat":
             cells = repeated
         elif not options.blanks and _labels_groups(cells, records, doubtful):
+            # The option is missing, but the column looks like that. If filling the cells changes
+            # the selection, ``doubt`` asks the user to confirm it (or warns, in old scenarios).
             if [cell in chosen for cell in cells] != [cell in chosen for cell in repeated]:
                 cause = f'empty cells of "{name}" are taken to repeat the cell above'
                 options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
             cells = repeated
+        # A wanted value that no row has is probably misspelt. Report the first such value.
         present = set(map(folded, set(cells)))
         for absent in (label for label in wanted if folded(label) not in present):
             text = f'no row has {name} = "{absent}"{did_you_mean(absent, labels)}'
@@ -280,8 +336,8 @@ def _selected(
     return records
 
 
-def _repeated(cells: list[str]) -> list[str]:
-    """The cells of a column, with each empty one replaced by the one above."""
+def _filled_down(cells: list[str]) -> list[str]:
+    """Fill each empty cell of a column from above: ["EUR", "", "USD"] -> ["EUR", "EUR", "USD"]."""
     filled = list(cells)
     for index in range(1, len(filled)):
         filled[index] = filled[index] or filled[index - 1]
@@ -289,9 +345,11 @@ def _repeated(cells: list[str]) -> list[str]:
 
 
 def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
-    """The lines that ``where`` is sure to leave out, even if empty cells repeat the one above.
+    """Return the lines that ``where`` is sure to leave out, judging by the raw rows alone.
 
-    Unlike the final selection, this needs no knowledge of which rows are notes and totals.
+    With ``where = { Currency = "EUR" }``, these are the rows with USD, and the rows with an empty
+    cell below USD. A row with an empty cell below EUR may yet be selected, so it isn't returned.
+    Unlike the final selection, this works before notes and totals have been identified.
     """
     rows = header.sheet.rows[header.index + 1 :]
     lines = set()
@@ -299,7 +357,7 @@ def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
         wanted = set(map(folded, (value, *value.split("|"))))
         for index in (n for n, title in enumerate(header.names) if same(title, name)):
             cells = [str(row.cells[index]) if index < len(row.cells) else "" for row in rows]
-            labels = cells if options.blanks == "empty" else _repeated(cells)
+            labels = cells if options.blanks == "empty" else _filled_down(cells)
             for row, cell, label in zip(rows, cells, labels, strict=True):
                 if folded(cell) not in wanted and folded(label) not in wanted:
                     lines.add(row.line)
@@ -309,7 +367,7 @@ def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
 def _likely_selection(
     records: list[Record], header: Header, options: Reading
 ) -> tuple[list[Record], list[Record]]:
-    """Separate the records that ``where`` may select from the others."""
+    """Return two lists: the records that ``where`` may select, and those it will leave out."""
     if not options.where:
         return records, []
     lines = lines_of_other_groups(header, options)
@@ -321,8 +379,8 @@ def _likely_selection(
 
 
 def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection[int]) -> bool:
-    """Whether a column seems to label groups of rows, with each label only in a group's first
-    row."""
+    """Whether a column seems to name each group of rows only once, as in ["EUR", "", "USD", ""].
+    That is so if the first cell is filled, and no label occurs twice."""
     labels = [
         cell
         for cell, record in zip(cells, records, strict=True)
@@ -335,17 +393,22 @@ def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
     """Let ``where`` match a workbook's cells as they are displayed, such as 0042 for the number 42.
     Returns line -> displayed text, for the cells in column ``index`` that match ``value``."""
     wanted = folded(value).split("|")
+    # Only a workbook's rows have ``formats``. ``_record`` is borrowed to get one column's cell.
     rows = (row for row in header.sheet.rows if row.formats)
     cells = (cell for row in rows for cell in _record(row, {index: ("id", "")}).cells.values())
     return {cell.line: cell.text for cell in cells if folded(cell.text) in wanted}
 
 
 def _split_number(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
-    """The error for a row that is too long because a comma may have split a number."""
+    """Return an error if a comma seems to have split one of the row's ``numbers``, or else None.
+
+    The CSV row ``Bank A,1,500`` has the cells "1" and "500". Joined again, they give "1,500", which
+    ``written`` recognises as a number.
+    """
     for cell in numbers:
-        both = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
-        if re.search(r"\d,\d", both) and written(both):
-            text = f"the row has more cells than the header; if {both} is one number, quote it"
+        joined = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
+        if re.search(r"\d,\d", joined) and written(joined):
+            text = f"the row has more cells than the header; if {joined} is one number, quote it"
             return FileError(text, cell.line, cell.column, Remedy.STATED)
     return None
 
@@ -357,11 +420,14 @@ def _number_formats(
     columns: tuple[Column, ...],
     options: Reading,
 ) -> Callable[[int], Numbers]:
-    """Return a function from a column's number (from 1; 0 for all together) to its number parser.
+    """Return a function that gives the number parser for a column.
 
-    The decimal mark is inferred from the cells of ``records``. If they don't reveal it, the rows
-    that ``where`` has ``left_out`` are used too, unless that gives contradictory evidence. In a
-    matrix, whose numeric columns have no fixed headers, all columns share one parser.
+    "1.500" may mean 1.5 or 1500. If the same column also has "2.75", the point must be the decimal
+    mark. So each parser infers its decimal mark from the cells of its column in ``records``.
+    ``left_out`` are the rows that ``where`` won't select; they are used only as further evidence.
+
+    The returned function takes the column's number, counted from 1. The number 0 stands for all
+    numeric columns together.
     """
     separator = header.sheet.separator
     numeric = {column.key: column for column in columns if column.numeric}
@@ -372,21 +438,29 @@ def _number_formats(
         return Numbers(_texts(cells), options.decimal, separator)
 
     def inferred(indexes: list[int]) -> Numbers:
+        """Return a parser for these columns. Its ``mark`` is "" if no cell reveals the mark."""
         selected = inferred_from(records, indexes)
         if selected.mark or not left_out:
             return selected
+        # Consult the other rows too, unless they contradict each other about the mark.
         of_all = inferred_from([*records, *left_out], indexes)
         return selected if of_all.contrary else of_all
 
     @cache
     def parser_of(column: int) -> Numbers:
+        # In a matrix, such as one of latencies between cities, the numeric columns have no fixed
+        # header ``names``. They all hold the same kind of number, and share one parser.
         if column and not any(field.names for field in numeric.values()):
             return parser_of(0)
         parser = inferred([column - 1] if column else numeric_indexes)
+        # Usually the mark is known, or no cell needs it. ``ambiguous`` is a cell such as "1.500".
         if parser.mark or not parser.ambiguous:
             return parser
+        # If commas separate the columns, the parser takes a point as the decimal mark.
         if separator == "," and "." in parser.ambiguous:
             options.summary.note(f'default: the point in "{parser.ambiguous}" is a decimal mark')
+        # Scenarios with ``schema = 1`` aren't strict, and may borrow the mark of the other numeric
+        # columns. It must be the ``likely_mark``: a comma if ";" separates columns, else a point.
         elif (
             not options.is_strict
             and (usual := inferred(numeric_indexes)).mark == parser.likely_mark
@@ -400,8 +474,12 @@ def _number_formats(
 
 
 def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]:
-    """Return a function that gives the date parser, as inferred from the columns that are read. If
-    those leave the order of day and month open, scenarios with ``schema = 1`` use all columns."""
+    """Return a function that gives the table's date parser.
+
+    3/4/2026 may be in March or April. The first date that is clear, such as 25/4/2026, decides the
+    order of day and month for the whole table. Only the recognised columns are searched. If they
+    have no clear date, scenarios with ``schema = 1``, which aren't strict, search all columns.
+    """
 
     @cache
     def dates() -> Dates:
@@ -417,10 +495,14 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 def _six_digit_orders(
     records: list[Record], left_out: list[Record], names: list[str], options: Reading
 ) -> Callable[[int], str]:
-    """Return a function from a column's number to the order of day, month and year in its six-digit
-    dates, such as 270104. The order is "" unless only one puts them near the run's first day.
+    """Return a function that tells how a column's six-digit dates are written.
 
-    Each column has its own order, because dates from SWIFT messages may stand beside others.
+    270104 may be 4 January 2027 or 27 January 2004. If the run begins in January 2027, only the
+    first reading is near that day, so the order is "year-first". The order is "" if the dates don't
+    decide it in this way.
+
+    The function takes the column's number, counted from 1. Each column has its own order, because
+    one column may be copied from SWIFT messages (year first) and another typed by hand.
     """
 
     def texts_of(rows: list[Record], column: int) -> list[str]:
@@ -430,9 +512,12 @@ def _six_digit_orders(
 
     @cache
     def order_of(column: int) -> str:
+        # There is nothing to infer if the user states the order, or the run has no stated first
+        # day. Column 0 is a value from the option ``defaults``.
         if options.dates or options.first_day is None or not column:
             return ""
         order = order_near(texts_of([*records, *left_out], column), options.first_day)
+        # Rows that ``where`` leaves out may be far from the run's dates, so try without them.
         if left_out and not order:
             order = order_near(texts_of(records, column), options.first_day)
         if order:
@@ -444,33 +529,43 @@ def _six_digit_orders(
 
 
 def _texts(cells: Iterable[Cell]) -> Iterable[str]:
+    """Return the distinct texts among the cells, without a workbook's numbers and dates."""
     return dict.fromkeys(cell for cell in cells if isinstance(cell, str))
 
 
 def _is_units(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> bool:
-    """Whether a row contains only unit words in the numeric columns."""
+    """Whether a row states units, such as "EUR million", and isn't a record. At least one of its
+    numeric columns must be filled, and all of those may contain only known unit words."""
     units = {column.key: column.units for column in columns if column.numeric}
-    below = [
-        bool(named := words(row.cells[number]).split())
-        and all(word in units[key] for word in named)
-        for number, (key, _) in places.items()
-        if key in units and number < len(row.cells) and row.cells[number] != ""
+    is_unit = [
+        bool(cell_words := words(row.cells[index]).split())
+        and all(word in units[key] for word in cell_words)
+        for index, (key, _) in places.items()
+        if key in units and index < len(row.cells) and row.cells[index] != ""
     ]
-    return bool(below) and all(below)
+    return bool(is_unit) and all(is_unit)
 
 
 def _is_note(row: SheetRow, options: Reading, *, needs_several: bool) -> bool:
-    """Whether a row is a note or heading: a single text that begins like "Source:", or that can't
-    be a record. ``needs_several`` says that a record needs more than one cell."""
+    """Whether a row is a note or a heading, and not a record.
+
+    Such a row has just one filled cell, with text such as "Source: central bank" or "Treasury
+    bills". ``needs_several`` says that the table has several required columns, so that a single
+    cell can't be a complete record.
+    """
     filled = [cell for n, cell in enumerate(row.cells) if cell != "" and n not in row.merged]
+    # ``ERRORS`` are a spreadsheet's error values, such as "#N/A".
     if len(filled) != 1 or not isinstance(filled[0], str) or filled[0] in ERRORS:
         return False
     if options.directory.has_account(filled[0]) or filled[0] in options.directory.parties:
-        return False  # a record without its amount
+        return False  # the text names an account or party, so this is a record without its amount
     if options.lines.get(str(row.line)) == "record":
-        return False
+        return False  # the user has declared the line to be a record
     number = written(filled[0])
+    # A text without a number can be a heading. So can "3 Month" or "FY24", despite their digits.
     is_heading = number is None or bool(re.search(r"(?i)day|week|month|year|[a-z]{2}\d", filled[0]))
-    if SECTION in options.where and not needs_several:  # a calendar's row may be a date alone
+    # In a list of holidays, a date alone is a complete record. If ``where`` asks for headings in
+    # such a table, a heading is a text with no digits except a year, such as "Holidays 2026".
+    if SECTION in options.where and not needs_several:
         return bool(_NOTE.fullmatch(filled[0])) or not re.search(r"\d", _YEAR.sub("", filled[0]))
     return bool(_NOTE.fullmatch(filled[0])) or (needs_several and is_heading)

@@ -155,7 +155,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "clients wait ever longer before they send again",
         "liveness",
-        ((RetrySchedule, "take_due", "min(open_.sent, MAX_DOUBLINGS)", "open_.sent"),),
+        ((RetrySchedule, "take_due", "min(pending.sent, MAX_DOUBLINGS)", "pending.sent"),),
     ),
     (
         "a lost licence may leave three validators",

@@ -1,14 +1,17 @@
 """Lets a test act as a *party* (a bank, an investor or an authority) in its simulated cluster.
 
-    result = bank.pay("5 PKR", to="dealer-b")
+    result = bank.pay("5 PKR", to="dealer-b")  # runs the simulation until there is a result
+    sent = bank.send.pay("5 PKR", to="dealer-b")  # returns at once, with a ``Pending`` handle
 
-``SimulatedParty`` has the interface that ``chainsim.Party`` has on real nodes, plus the *verbs*:
-actions such as ``pay`` or ``issue``, each of which sends all the transactions that it needs. A call
-runs the simulation until it has a result, whereas ``Sender`` has the same calls without waiting.
-Both pass their work to a ``PartySession``.
+A party can ``submit`` a single transaction, like ``chainsim.Party`` on real nodes. It can also use
+*verbs*: business actions such as ``pay`` or ``issue``, which send all the transactions that they
+need, even those of other parties.
 
-An *entry node* is a node through which a party sends. A *reference* is the sender's own name for a
-transaction, which makes it safe to send again. A *series* is one issue of an asset, such as a bond.
+Most calls accept a *reference*, which is an idempotency key that the sender chooses, such as
+"invoice-17". A call that is repeated with the same reference takes effect only once.
+
+``Business`` defines the calls. Its subclass ``SimulatedParty`` waits for each result, and its
+subclass ``Sender`` doesn't wait. Both leave the actual sending and querying to a ``PartySession``.
 """
 
 from __future__ import annotations
@@ -51,6 +54,7 @@ if TYPE_CHECKING:
     from chainsim.testing.parties.statements import StatementFeed, StatementPage
 
 R = TypeVar("R")
+# A batch of transactions: the path of a file, or one mapping per transaction.
 Transactions = str | os.PathLike[str] | Iterable[Mapping[str, Any]]
 
 READ_US: Final = 10_000
@@ -63,36 +67,45 @@ class Controls(NamedTuple):
     stepper: Stepper
     """Advances the simulation, and holds its history."""
     send: Callable[[str, Transaction, tuple[str, ...], str], Ticket]
-    """Submits a transaction, given the party, the transaction, its co-signers and an entry node."""
+    """Submits a transaction. The arguments are the party, the transaction, its co-signers, and the
+    node to send through ("" for the usual route). The returned ticket identifies the request."""
     send_verb: Callable[[Verb], None]
     """Sends all transactions of a verb, beginning now."""
     entry_node: Callable[[str | None], str]
-    """Returns the id of the entry node that a ``via`` argument names; empty if there is none."""
+    """Checks a call's ``via`` argument, which names a node that is to relay the requests. Returns
+    that node's id, or "" if ``via`` is None."""
     run_to_answer: Callable[[int], None]
     """Runs until the given time, or until a client gets a result or gives up."""
     run_for: Callable[[int], None]
+    """Runs for the given number of microseconds."""
     not_reached: Callable[[str, int], Exception]
-    """Returns the error for a wait that timed out."""
+    """Returns the error for a wait that timed out, given a message and the length of the wait."""
 
 
 class PartySession:
-    """Sends a party's transactions, and answers its queries, without waiting."""
+    """Sends a party's transactions, and answers its queries, without waiting for results.
+
+    Mistakes in a test's arguments raise ``WrongUse``. ``as_wrong_use`` converts the errors of the
+    parsers to that type.
+    """
 
     def __init__(self, cluster: Controls, party: str) -> None:
         self.cluster: Final = cluster
         self.party: Final = party
         self._stepper: Final = cluster.stepper
         self._genesis: Final = self._stepper.simulation.genesis
+        """The ledger's initial configuration: its parties, currencies and rules."""
         self.last: Sequence[Pending] = ()
         """The requests of the party's last call."""
 
     def verb(self, via: str | None, **fields: object) -> Pending:
-        """Send the verb that ``fields`` describe, as they would in a scenario file."""
+        """Send a verb. ``fields`` are those that a scenario file would give it, such as
+        ``pay="5 PKR", from_="bank-a", to="dealer-b"``."""
         fields["via"] = self.cluster.entry_node(via) or None
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
             self.cluster.send_verb(read_table(Verb, fields, ""))
-        self.last = [PendingVerb(self._stepper)]
+        self.last = [PendingVerb(self._stepper)]  # a handle on the verb that was just sent
         return self.last[0]
 
     def submit(
@@ -103,6 +116,8 @@ class PartySession:
         cosigners: Iterable[str],
         via: str | None,
     ) -> Pending:
+        """Send one transaction of the type ``type_name``, whose fields are in ``body``."""
+        # An ``Order`` is a transaction that has been parsed and checked, but not signed yet.
         with as_wrong_use():
             order = orders.order_of(self._chain(), type_name, body, reference)
         self.last = [self._send(order, tuple(cosigners), self.cluster.entry_node(via))]
@@ -111,8 +126,12 @@ class PartySession:
     def submit_all(
         self, transactions: Transactions, cosigners: Iterable[str], via: str | None
     ) -> tuple[Sequence[Pending], Iterator[Sequence[Pending]]]:
-        """Return the requests of a batch, and an iterator that sends the next group of them each
-        time that it is advanced. The caller waits for each group before it asks for the next."""
+        """Check a whole batch of transactions, and prepare to send it group by group.
+
+        Returns a list with a handle for each transaction, and an iterator. Each step of the
+        iterator sends the next group and yields that group's handles. The caller waits for their
+        results before it takes the next step.
+        """
         node = self.cluster.entry_node(via)
         with as_wrong_use():
             if isinstance(transactions, str | os.PathLike):
@@ -122,7 +141,8 @@ class PartySession:
                 batch = orders.orders_of(self._chain(), items)
         for order in batch:
             self._check_reference(order.reference)
-        requests: list[Pending] = [Unsent(self._stepper, _signed(order)) for order in batch]
+        # Each handle is a placeholder until ``_send_in_groups`` replaces it in this same list.
+        requests: list[Pending] = [Unsent(self._stepper, _bytes_to_sign(order)) for order in batch]
         self.last = requests
         return requests, self._send_in_groups(batch, requests, tuple(cosigners), node)
 
@@ -133,10 +153,15 @@ class PartySession:
         signers: tuple[str, ...],
         via: str,
     ) -> Iterator[Sequence[Pending]]:
+        """Send the batch, put each real handle into ``requests``, and yield after each group.
+
+        As on real nodes, only consecutive transfers form a group. Any other transaction is sent
+        alone, because it may depend on the earlier ones. So the batch (transfer, transfer, freeze,
+        transfer) has three groups.
+        """
         start = 0
         for index, order in enumerate(batch):
-            # As on real nodes, only consecutive transfers are sent together. Any other transaction
-            # may depend on the earlier ones.
+            # This transaction begins a new group, so let the caller wait for the previous group.
             if index and not (_is_transfer(batch[index - 1]) and _is_transfer(order)):
                 yield requests[start:index]
                 start = index
@@ -144,6 +169,8 @@ class PartySession:
         yield requests[start:]
 
     def _chain(self) -> orders.ChainNow:
+        """Return the facts that are needed to parse a transaction. A time such as "+20s" counts
+        from the moment of sending, which is the simulation's next microsecond."""
         return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
 
     def _send(self, order: orders.Order, cosigners: tuple[str, ...], via: str) -> Pending:
@@ -151,16 +178,17 @@ class PartySession:
         self._check_registered()
         for warning in order.warnings:
             warn(warning)
-        signed = _signed(order)
-        transaction = decode(signed)
+        encoded = _bytes_to_sign(order)
+        transaction = decode(encoded)
         assert transaction is not None
         ticket = self.cluster.send(self.party, transaction, cosigners, via)
-        text = f"{transaction.type} of {self.party}"
-        return PendingTransaction(self._stepper, text, ticket, signed, order.relative)
+        description = f"{transaction.type} of {self.party}"
+        return PendingTransaction(self._stepper, description, ticket, encoded, order.relative)
 
     def _check_registered(self) -> None:
         """Raise ``WrongUse`` if the party is not on the ledger yet. Validators would ignore its
         requests, which would look like a stall of the network."""
+        # The party has existed from the start.
         if self.party in self._genesis.roles:
             return
         validator = self._stepper.most_advanced()
@@ -168,12 +196,17 @@ class PartySession:
             raise WrongUse(f"{self.party} is not registered; wait until its onboarding succeeds")
 
     def _check_reference(self, reference: object) -> None:
+        """Raise ``WrongUse`` for a reference if the ledger's rules are too old to store it."""
         if reference and not self._genesis.rules.envelope_fields:
             raise WrongUse("a reference needs genesis.rules_version = 2 or later")
 
     def balance(self, account: str | None) -> Balance:
+        """Return the holdings of ``account``, which is an account's id or a party's id. A party's
+        id means that party's cash account, and None means this party's own cash account."""
         from chainsim.processes.deployed.reading import Balance
 
+        # ``names`` resolves names to account ids. It needs the time, because an investor's account
+        # changes when the investor moves to another custodian.
         names, now_us = self._stepper.recording.live.planner.names, self._stepper.now_us
         with as_wrong_use():
             if account is None:
@@ -186,47 +219,59 @@ class PartySession:
                 f"there is no account {account} that {self.party} may read: "
                 f"name one that it owns or keeps for a client, like {self.party}/cash"
             )
+        # ``Balance`` also gets the ids of all assets. A series is one issue, such as a bond.
         series = [known.id for known in self._validator().ledger.values(SERIES)]
         assets = (*self._genesis.currencies, *series)
         return Balance(account, answer.height, answer.holdings, assets)
 
     def receipt(self, key: str | int) -> Lookup:
-        """Look up the result of one of the party's requests, by reference or by request number."""
+        """Look up the result of one of the party's requests.
+
+        ``receipt("invoice-17")`` searches by reference, and ``receipt(3)`` by request number. The
+        ``Lookup`` has the height of the ledger that answered, and the result, or None if there is
+        no result (yet). ``guarded`` makes a failed result warn if a test uses it as a boolean.
+        """
         from chainsim.processes.deployed import queries
         from chainsim.processes.deployed.reading import Lookup
 
+        # The query takes a string, so a number is written in a form that no reference can have.
         subject = key if isinstance(key, str) else queries.only_as_number(key)
         answer, history = self._ask("receipt", subject), self._stepper.history
         verb = self._stepper.recording.referenced(self.party, subject)
+        # The reference belongs to a verb other than a single transfer. Only one of the
+        # verb's transactions carries the reference, so report the outcome of the whole verb.
         if verb and not verb.verb.is_payment:
-            # Only one of a verb's transactions carries its reference, so return the outcome of the
-            # whole verb instead of that transaction's receipt.
-            if verb.outcome is None:
+            if verb.outcome is None:  # the verb is still in progress
                 return Lookup(answer.height, None)
             return Lookup(
                 answer.height, guarded(verb_result(self._stepper, verb)), found_by="reference"
             )
-        # ``content`` is the transaction's digest, which only a lookup by reference returns.
+        # Otherwise the ledger's receipt is the result. Its ``content`` (the transaction's digest)
+        # is filled only if it was found by reference. A string such as "3" may have matched a
+        # request number instead, which doesn't count as found.
         receipt = answer.receipt
         if receipt is None or (isinstance(key, str) and not receipt.content):
             return Lookup(answer.height, None)
         result = replace(
             outcomes.result_from(receipt), reference=str(key) if receipt.content else ""
         )
+        # Add the transaction's type and fields to the result, and reword a refusal for the reader.
         if transaction := history.transaction(self.party, receipt.number):
             sent = Submission(0, self.party, transaction.type, transaction.encode())
             result = readable(self._stepper, outcomes.named(result, transaction), sent)
-        # If the request has queued a payment, also report that payment's present status.
-        queued = history.payments.get((self.party, receipt.number), "")
-        payment = self._validator().ledger.get(PAYMENT, queued)
+        # The request may have put a payment into the ledger's queue, to be settled later. If so,
+        # also report that payment's present status.
+        payment_id = history.payments.get((self.party, receipt.number), "")
+        payment = self._validator().ledger.get(PAYMENT, payment_id)
         state = queries.PaymentState(payment.id, payment.status) if payment else None
         found_by: FoundBy = "reference" if receipt.content else "number"
         return Lookup(answer.height, guarded(result), payment=state, found_by=found_by)
 
     def statement(self, after: str | None, account: str | None) -> StatementPage:
+        """Return the lines of the party's account statement that follow the cursor ``after``."""
         self._validator()  # like any query, it needs a running validator
         if account is not None:
-            account = self.balance(account).account  # refuses one that the party may not read
+            account = self.balance(account).account  # raises if the party may not read the account
         return self._feed.page(self.party, account, after)
 
     @cached_property
@@ -236,6 +281,7 @@ class PartySession:
         return StatementFeed(self._stepper)
 
     def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
+        """Put a query to a validator as this party, directly and without simulated messages."""
         from chainsim.processes.deployed import queries
 
         question = queries.Question(kind, subject, nonce=b"")
@@ -244,14 +290,16 @@ class PartySession:
         return answer
 
     def _validator(self) -> Validator:
+        """Return the running honest validator with the longest chain, which answers all queries."""
         validator = self._stepper.most_advanced()
         if validator is None:
             raise TimeoutError("The query got no answer: no honest validator is running")
         return validator
 
 
-def _signed(order: orders.Order) -> bytes:
+def _bytes_to_sign(order: orders.Order) -> bytes:
     """Return the encoded transaction that the client will sign, including its reference."""
+    # ``to_sign`` doesn't use the first two fields, which are a ticket and the chain's id.
     return outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
 
 
@@ -263,17 +311,23 @@ class Business(GivesHints, Generic[R]):
     """The calls with which a party sends transactions. ``R`` is their return type: a result, or a
     handle of the pending request.
 
-    ``to`` names a party or an account, and amounts are written as in scenario files. Wrong input
-    raises ``WrongUse`` before anything is sent. With ``via``, all transactions of a call go through
-    that entry node, even those that other parties send for it.
+    - ``amount`` is a quantity and an asset, such as "5 PKR", "1000 USD BOND" or "5 oz GOLD".
+    - ``to`` names a party or an account.
+    - ``series`` is the id of one issue of an asset, such as "BOND".
+    - ``via`` names a node that relays all transactions of the call, even those of other parties.
+
+    Wrong input raises ``WrongUse`` before anything is sent.
     """
 
     def __init__(self, session: PartySession, timeout_us: int | None = None) -> None:
         self._session: Final = session
         self._timeout_us: Final = timeout_us
+        """How long a call waits for its result; None for a ``Sender``, which never waits."""
         self.id: Final = session.party
 
-    if not TYPE_CHECKING:  # a type checker would accept every name
+    # A misspelt call raises an error that lists the valid calls. Type checkers must not see
+    # ``__getattr__``, or they would accept every name.
+    if not TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> object:
             return refuse_unknown(self, name, PARTY_GROUPS)
@@ -357,7 +411,8 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, redeem=amount, from_=self.id, reference=reference)
 
     def attest(self, amount: str, *, reference: str | None = None, via: str | None = None) -> R:
-        """Reports the stock of a commodity that this vault holds now, even if it is too small."""
+        """Reports the stock of a commodity that this vault holds now, even if it is too small.
+        The stock may thus be less than the amount that has been issued on the ledger."""
         return self._verb(via, attest=amount, by=self.id, reference=reference)
 
     def freeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
@@ -407,7 +462,8 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, onboard=party, by=self.id, as_=as_, country=country, city=city)
 
     def license(self, exchange: str, *, as_: str | None = None, via: str | None = None) -> R:
-        """Grants a full licence, or only a ``"noc"``. It also lifts a ``suspend``."""
+        """Grants a full licence, or only a ``"noc"``. It also lifts a ``suspend``.
+        ``as_="noc"`` asks for a no-objection certificate, which is a stage before the licence."""
         return self._verb(via, license=exchange, by=self.id, as_=as_)
 
     def suspend(self, exchange: str, *, via: str | None = None) -> R:
@@ -420,7 +476,9 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, revoke=exchange, by=self.id)
 
     def move(self, subject: str, *, by: str | None = None, via: str | None = None) -> R:
-        """Takes over an investor, or all customers of a firm, with all that they have free."""
+        """Takes over an investor, or all customers of a firm, with all that they have free.
+        This party becomes their custodian; frozen holdings stay behind. ``by`` names a licensing
+        authority that orders the transfers, so that the customers need not send anything."""
         return self._verb(via, move=subject, to=self.id, by=by)
 
     def admit(self, node: str, *, city: str | None = None, via: str | None = None) -> R:
@@ -466,6 +524,8 @@ class SimulatedParty(Business[Result]):
         """Waits for the results of ``sent``, or else for those of the party's last call."""
         assert self._timeout_us is not None
         cluster, awaited = self._session.cluster, sent or self._session.last
+        # The time-out applies to each request separately. It counts from now, or from ``due_us`` if
+        # a verb's last transaction is to be sent later. The first time-out ends the whole wait.
         for pending in awaited:
             end_us = max(cluster.stepper.now_us, pending.due_us) + self._timeout_us
             while not pending.done and cluster.stepper.now_us < end_us:

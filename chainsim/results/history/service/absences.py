@@ -1,13 +1,18 @@
-"""Records each client's *absences*: periods in which a problem of its own kept it from being
-served.
+"""Records when each client went unserved because of a problem of its own.
 
-Such a problem is an *obstacle*: the client is down, *blocked* (no result can reach it), or
-*degraded* (its links or machines are impaired). Reports keep absences apart from outages of the
-whole service.
+Bank A's client is down from 10:00 to 11:00, while the network serves all other banks. Reports show
+that hour as an *absence* of Bank A, and not as an outage of the service.
 
-The module ``gaps`` infers outages from clients that wait, so it must know whose wait to believe. A
-*witness* is such a client: it has no obstacle, and waits for a request that isn't being censored.
-A client is *singled out* if it is blocked, or degraded by a fault that doesn't affect all alike.
+The problem that causes an absence is an ``Obstacle``. Its ``kind`` is one of these:
+
+- "down" or "paused": the client isn't running.
+- "cut-off": faults on the client's links keep it from getting any result.
+- "entry": the client sends through entry nodes, which relay its requests, and these nodes fail it.
+- "degraded": the client's links or machine are slow or lossy, but it may still get results.
+
+This module also helps to detect outages. A client that waits long for a result suggests an outage,
+but a cut-off client would wait even if the network were healthy. So ``witnessed_us`` looks for a
+*witness*: a waiting client whose wait can only be blamed on the network.
 """
 
 from __future__ import annotations
@@ -40,8 +45,11 @@ _Change = tuple[Obstacle | None, Trigger | None]
 
 
 class Absences:
-    """The absences of each client. A client that is down or blocked is absent for all that time. A
-    degraded client may still be served, so it is absent only while it waits for late results."""
+    """Follows the clients' obstacles during a run, and turns them into absences.
+
+    A client that is down or cut off is absent for all that time. A degraded client may still be
+    served, so it is absent only while it waits for a late result.
+    """
 
     def __init__(
         self,
@@ -51,82 +59,115 @@ class Absences:
         late_us: int,
         censors: Censors,
     ) -> None:
-        """``users`` are the clients with planned transactions; if there are fewer than two, all
-        clients count as users. A wait longer than ``late_us`` is late."""
+        """``availability`` tells which clients have which problem at present. ``users`` are the
+        clients that the scenario gives transactions to send. If there are fewer than two, all
+        clients count as users. A result is late if the client waits longer than ``late_us``."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
+        """``sent`` maps each waiting client to its requests: number -> time sent, oldest first."""
         self.censors: Final = censors
         self._late_us: Final = late_us
         self.users: Final = set(users if len(users) > 1 else availability.clients)
-        self._back_off_us: Final = (
+        # The longest time that a client needs to reconnect and resend after its problem has ended.
+        self._recovery_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
         )
         self.now: Mapping[NodeId, Obstacle] = {}
         """The present obstacle of each client that has one."""
         self.blocks_all = False
-        """Whether all users are blocked, so that the service and not a single client has failed."""
+        """Whether no user can get a result. That is a failure of the service as a whole."""
         self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
-        """The changes of each client's obstacle by time. Of one instant, only the last counts."""
+        """Client -> time -> change of its obstacle. A later change at the same time overwrites."""
         # Each ``Membership`` is a set of clients that remembers when they entered and left it.
         self._blocked: Final = Membership()
+        """The clients that can get no result, because their requests or the replies are lost."""
         self._singled_out: Final = Membership()
-        self._excluded: Final = Membership()
-        """The clients that can't be witnesses, because of a problem of their own."""
+        """The clients that a fault hits in particular, or whose entry nodes answer late."""
+        self._non_witnesses: Final = Membership()
+        """The clients whose waits say nothing about the network."""
         self._answered_us: Final[dict[NodeId, int]] = {}
+        """When each client got its latest result."""
         self._late_waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
+        """For each client, the (time sent, time answered) of its late results."""
 
     def update(self, at_us: int, trigger: Trigger | None) -> None:
-        """Record the clients' obstacles after ``trigger``, such as the start of a fault."""
+        """Record the clients' obstacles after ``trigger``, such as the start of a fault, and decide
+        which clients can be witnesses.
+
+        If Bank A is cut off and Bank B is not, only Bank B can be a witness. But if all users are
+        cut off, the service has failed, and each of them can be a witness of that outage.
+        """
         state = self._availability
         before, self.now = self.now, state.obstacles()
         for client in {*before, *self.now}:
             if before.get(client) != self.now.get(client):
                 self._changes[client][at_us] = self.now.get(client), trigger
+        # ``blocked`` clients can get no result. ``singled_out`` clients are blocked or degraded by
+        # a fault that hits them in particular. ``lagging`` clients have entry nodes that are late.
         self._blocked.update(at_us, state.blocked)
         self._singled_out.update(at_us, state.singled_out.union(state.lagging))
+        # Normally, a client with a problem can't be a witness.
         excluded = state.blocked | state.singled_out
-        # A problem that all users have is the service's, so their waits do count as evidence.
+        # A problem that all users share is the service's. If the run has just one client, a fault
+        # that is aimed at this client is still the client's own problem.
         is_shared = self.users <= excluded and (len(self.users) > 1 or not state.singled_out)
         self.blocks_all = is_shared and bool(state.blocked) and self.users <= state.blocked
         if is_shared:
+            # The degraded clients can be witnesses. The blocked ones can if all users are blocked.
             excluded = frozenset() if self.blocks_all else state.blocked
-        self._excluded.update(at_us, excluded.union(state.lagging))
+        # Late entry nodes never count as an outage, even if they delay every client.
+        self._non_witnesses.update(at_us, excluded.union(state.lagging))
 
     def shared_obstacle(self) -> tuple[frozenset[Loss], dict[NodeId, str]]:
-        """Return why all users are blocked: the message types that each link loses, and what is
-        wrong with each entry node (a node that relays requests). Both are empty unless
-        ``blocks_all``."""
+        """Return the reasons why no user can get a result, as two collections.
+
+        The first has a (message type, link) pair for each kind of message that a link loses. The
+        second maps each entry node that is to blame to its state, such as "down". Both are empty
+        while ``blocks_all`` is false.
+        """
         users = sorted(self.users) if self.blocks_all else []
         losses = frozenset[Loss]().union(*(self._availability.losses[user] for user in users))
         return losses, dict(sorted(entry for user in users for entry in self.now[user].entry_nodes))
 
     def answered(self, node: NodeId, sent_us: int, at_us: int) -> None:
-        """Record a client's result."""
+        """Record that the client ``node`` got a result for the request that it sent at
+        ``sent_us``."""
         self._answered_us[node] = at_us
         if at_us - sent_us > self._late_us:
             self._late_waits.setdefault(node, []).append((sent_us, at_us))
 
     def witnessed_us(self, at_us: int) -> int:
-        """Return the first time from ``at_us`` on at which a witness waits, if nothing changes.
+        """Return the first time from ``at_us`` on at which a waiting client is a witness, assuming
+        that nothing else happens. Return ``NEVER_US`` if there is no such time.
 
-        A client whose obstacle has just ended may still be waiting because of it. So it becomes a
-        witness only when it gets a result, or has had the time to reconnect and resend.
+        Usually a waiting client has had no problem, and the result is ``at_us`` itself.
+
+        Now suppose that Bank A is the only waiting client, and was cut off until 10:00:00. It may
+        need 4 seconds to reconnect and resend, so the result at 10:00:01 is 10:00:04. If Bank A
+        gets any result in those seconds, it has evidently recovered, and is a witness at once.
         """
         first_us = NEVER_US
         for node in (node for node in self._requests.sent if node not in self._availability.down):
+            # The client's requests are censored, or stuck at an entry node. Others may be served.
             if self.censors.explain_wait(node):
                 continue
-            left_us = self._excluded.left_us(node)
-            if left_us < max(at_us - self._back_off_us, self._answered_us.get(node, 0)):
+            # When the client's problem ended: ``NEVER_US`` if it lasts, negative if there was none.
+            left_us = self._non_witnesses.left_us(node)
+            if left_us < max(at_us - self._recovery_us, self._answered_us.get(node, 0)):
                 return at_us
-            first_us = min(first_us, left_us + self._back_off_us)
+            first_us = min(first_us, left_us + self._recovery_us)
         return first_us
 
     def excused_until_us(self, node: NodeId) -> int:
-        """Until when a client's own obstacle explains its wait, as in ``witnessed_us``."""
+        """Return the time until which a client's own obstacle explains why it waits.
+
+        That is the end of the obstacle plus the time to reconnect and resend. If the client has had
+        a result since, it is just the end of the obstacle. The time is beyond any run's end while
+        the obstacle lasts, and negative if the client never had an obstacle.
+        """
         ended_us = NEVER_US if node in self.now else max(self._changes.get(node, [-NEVER_US]))
-        is_back = ended_us < self._answered_us.get(node, 0)
-        return ended_us if is_back else ended_us + self._back_off_us
+        has_recovered = ended_us < self._answered_us.get(node, 0)
+        return ended_us if has_recovered else ended_us + self._recovery_us
 
     def are_only_some_clients(self, nodes: Collection[NodeId]) -> bool:
         """Whether ``nodes`` contains only clients, and at least one user is not among them."""
@@ -134,18 +175,29 @@ class Absences:
         return are_clients and not self.users.issubset(nodes)
 
     def was_singled_out(self, node: NodeId, since_us: int) -> bool:
-        """Whether a fault has singled out a client at any time since ``since_us``."""
+        """Whether, at any time since ``since_us``, a fault has hit this client in particular, or
+        its entry nodes have answered late."""
         return self._singled_out.left_us(node) >= since_us
 
     def read(self, service: Service) -> dict[NodeId, list[Absence]]:
-        """Return each client's absences, in order. A degraded client's waits during an outage or
-        overload of the network are left out, because the client isn't their cause."""
-        served, now_us = ~service.of_network.spans("saturated", *OUTAGE_STATES), service.length_us
-        return {node: [*self._absences_of(node, now_us, served)] for node in sorted(self._changes)}
+        """Return each client's absences, in order of time. ``service`` describes the run so far:
+        its length, and the periods in which the network was working, overloaded or out of
+        service."""
+        healthy, now_us = ~service.of_network.spans("saturated", *OUTAGE_STATES), service.length_us
+        return {node: [*self._absences_of(node, now_us, healthy)] for node in sorted(self._changes)}
 
-    def _absences_of(self, node: NodeId, now_us: int, served: Spans) -> Iterator[Absence]:
+    def _absences_of(self, node: NodeId, now_us: int, healthy: Spans) -> Iterator[Absence]:
+        """Yield a client's absences. ``healthy`` has the times without an outage or overload.
+
+        A client that is down from 10:00 to 11:00 has an absence of that whole hour. A client that
+        is degraded in that hour may have just one late result, for which it waits from 10:20 to
+        10:22. Its absence is then those two minutes.
+        """
+        # Collect the waits for late results, and the wait for the oldest request that is still
+        # open.
         oldest_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
         waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_us, now_us)))
+        # Each change ends the previous obstacle. An extra change at ``NEVER_US`` ends the last one.
         obstacle, from_us, began_by = None, 0, None
         for at_us, (new, trigger) in (*self._changes[node].items(), (NEVER_US, (None, None))):
             if new == obstacle:
@@ -153,13 +205,19 @@ class Absences:
             if obstacle and obstacle.kind != "degraded":
                 yield Absence(from_us, at_us, *obstacle, began_by, trigger)
             elif obstacle:
+                # The client was degraded. Keep its long waits in that period, but only while the
+                # network was healthy: in an outage, the client would have waited anyway.
                 parts = waits.between(from_us, at_us)
-                late = Spans(part for part in parts if part[1] - part[0] > self._late_us)
-                yield from (Absence(*part, *obstacle) for part in late & served)
+                late = Spans((start, end) for start, end in parts if end - start > self._late_us)
+                yield from (Absence(start, end, *obstacle) for start, end in late & healthy)
             obstacle, from_us, began_by = new, at_us, trigger
 
     def added_to(self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]) -> Service:
-        """Return ``service`` with the downtime of the clients that lost most time."""
+        """Return a copy of ``service`` with the downtime of the clients that lost the most time.
+
+        The copy also lists the periods in which a client was down and cut off at once. Such a
+        client would have had no results even if it had been running.
+        """
         totals = [_total(node, periods, service) for node, periods in absences.items()]
         totals.sort(key=lambda client: (-client.down_us - client.cut_off_us, client.id))
         clients = tuple(
@@ -173,24 +231,33 @@ class Absences:
 
 
 def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> ClientDowntime:
-    # A time in which no party can be served is reported as an outage, and not for each client.
+    """Add up a client's absences, as the time that it was down and the time that it was cut off.
+
+    For example, 10 minutes down and 5 minutes with a failed entry node give a ``down_us`` of 10
+    minutes, and a ``cut_off_us`` and an ``entry_us`` of 5 minutes each. Fields that are ``UNSET``
+    are left out of the summary's JSON.
+    """
+    # Faults may rule out service for everybody, for example by leaving no quorum. That time is
+    # reported once, as an outage, and isn't added to each client's time of being cut off.
     blockages = Spans(
         (period.from_us, period.until_us) for period in service.periods if period.rules_out_service
     )
     cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~blockages
-    # Time lost to entry nodes counts only outside outages.
+    # Add up the time lost to entry nodes outside outages: in all, and by (entry node, its state).
     served = ~service.spans(*OUTAGE_STATES)
-    entry_us, harms_us = 0, Counter[tuple[NodeId, str]]()
+    entry_us, lost_by_state = 0, Counter[tuple[NodeId, str]]()
     for absence in (absence for absence in absences if absence.entry_nodes):
         if lost_us := served.within(absence.from_us, min(absence.until_us, service.length_us)):
             entry_us += lost_us
-            harms_us.update(dict.fromkeys(absence.entry_nodes, lost_us))
+            lost_by_state.update(dict.fromkeys(absence.entry_nodes, lost_us))
     return ClientDowntime(
         id=node,
         down_us=spans_of(absences, "down", "paused").within(0, service.length_us),
         cut_off_us=cut_off.within(0, service.length_us),
         entry_us=entry_us or UNSET,
-        entry_nodes=dict(sorted(harms_us, key=harms_us.__getitem__)) or UNSET,
+        # The pairs are sorted by lost time, so the dict keeps each node's most harmful state.
+        entry_nodes=dict(sorted(lost_by_state, key=lost_by_state.__getitem__)) or UNSET,
+        # List the single absences too. An absence that still lasts is cut at the end of the run.
         absences=tuple(
             replace(absence, until_us=service.length_us, is_over=False)
             if absence.until_us == NEVER_US
