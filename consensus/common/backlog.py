@@ -1,4 +1,5 @@
-"""Fetches the blocks that were decided during a state transfer (rule 22 in ``pbft/README.md``).
+"""Fetches the blocks that were decided during a state transfer (rule 22 in
+``consensus/pbft/README.md``).
 
 The chain keeps growing while a lagging replica fetches a state, so the replica still lags once it
 has installed it. Its *sources*, the peers that it fetched from, have retained the later blocks. The

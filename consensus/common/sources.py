@@ -1,4 +1,5 @@
-"""Spreads the requests of a lagging replica over the other members (pbft/README.md, rule 22).
+"""Spreads the requests of a lagging replica over the other members (consensus/pbft/README.md, rule
+22).
 
 A *source* is a member that is asked for data, and a *path* names one piece of a state or one block.
 A distant source needs many open requests to fill its link, and a narrow link only a few. As in TCP
