@@ -189,7 +189,7 @@ def _refuse_excluded_kinds(job: Job) -> None:
     excluded = excluded_in(job.base)
     for kind in job.model.kinds:
         if kind in excluded and kind not in named_anyway(job.model, declared(job.base)):
-            where = " for this protocol" * (kind in excluded_kinds(declared(job.base)))
+            where = " for this protocol" if kind in excluded_kinds(declared(job.base)) else ""
             raise Refused(f"{kind} can't be injected{where}, because {excluded[kind]}")
 
 

@@ -78,7 +78,7 @@ class Table(GivesHints, dict[str, list[Any]]):
         return [list(map(_cell, self, row)) for row in rows]
 
     def _footer(self) -> str:
-        count = f"{len(self):,} row{'s' * (len(self) != 1)}"
+        count = f"{len(self):,} row{'' if len(self) == 1 else 's'}"
         if self.note:
             return f"{count}: {self.note}"
         return f"the first {SHOWN_ROWS} of {count}" if len(self) > SHOWN_ROWS else count

@@ -67,8 +67,9 @@ def rank_cells(
             "command": command(row),
         }
         added_cells.append(cells_of_row)
-        for name in HARM if ranking.is_money else ():
-            cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
+        if ranking.is_money:
+            for name in HARM:
+                cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
             estimate = row.money if row.is_screened else row.estimate

@@ -156,7 +156,7 @@ def _save(search: AttackSearch, trial: Trial, folder: Path, *, shrunk: bool) -> 
 def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
     """Describe a fault or a Byzantine behaviour of an attack in one sentence."""
     who = " and ".join(actors)
-    phrase = fault.PHRASE.format(who=who, was="were" if actors[1:] else "was", kind=fault.kind)
+    phrase = fault.PHRASE.format(who=who, was="were" if len(actors) > 1 else "was", kind=fault.kind)
     if isinstance(fault, ByzantineFault):
         if is_users(fault.behaviour):
             return f"{who} ran the attack {fault.behaviour}."

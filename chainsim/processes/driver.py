@@ -163,7 +163,8 @@ class Driver:
                 until_us = self.now_us() + SLICE_US
                 while (event := self._next()) is not None:
                     await self._step(event)
-                    self._unsynced += self._files.appended != self._files.synced
+                    if self._files.appended != self._files.synced:
+                        self._unsynced += 1
                     if self.now_us() >= until_us:
                         break
                 if self._unsynced > MAX_UNSYNCED:

@@ -101,7 +101,9 @@ class Repetition:
         for sent, dropped in ((network.sent, network.dropped), self._added):
             sent[Request] += total * len(receivers)
             dropped[Request, cause] += total * len(down)
-        for request, times in repeats if recorder.messages else ():
+        if not recorder.messages:
+            return
+        for request, times in repeats:
             fields = *request.slot(), request.wire_size
             records = tuple(
                 MessageMoved(since_us, sender, what, Request.TYPE, peer, *fields, why)

@@ -88,10 +88,10 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     def machine(self, node: NodeId) -> Machine:
         """A node's hardware settings: the defaults, with the node's overrides applied."""
         machine: Machine = self
-        for table, name, value in (
-            derived_facts.own_settings(self.nodes[node]) if node in self.nodes else ()
-        ):
-            machine = replace(machine, **{table: replace(getattr(machine, table), **{name: value})})
+        if node in self.nodes:
+            for table, name, value in derived_facts.own_settings(self.nodes[node]):
+                overridden = replace(getattr(machine, table), **{name: value})
+                machine = replace(machine, **{table: overridden})
         return machine
 
     @lazy

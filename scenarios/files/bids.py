@@ -148,7 +148,9 @@ def _check_security(book: Table, options: Reading, series: Raw) -> None:
         for remark in book.remarks
         if remark.text == first.section
     ]
-    for cell in cells if series else ():
+    if not series:
+        return
+    for cell in cells:
         for name in names.series_in(names.renamed(cell, options), directory):
             is_other = name in directory.series or "isin" in series
             if is_other and options.names.get(name, name) != series["id"]:
@@ -326,7 +328,8 @@ def _add_bidders(
         elif row.get("dealer") in directory.created:
             needed[row["dealer"]][amount.asset] += 2 * amount.minor
     funded = []
-    for dealer in directory.with_role("dealer") if directory.created else ():
+    dealers = directory.with_role("dealer") if directory.created else ()
+    for dealer in dealers:
         cash_account = account_id(dealer, str(auction.get("cash", "cash")))
         if dealer not in directory.created:
             continue

@@ -140,10 +140,11 @@ class Numbers:
     def __init__(self, texts: Iterable[str], setting: str | None, separator: str) -> None:
         """Infer the mark from ``texts`` and the column ``separator``, or use ``setting``."""
         example_by_mark: dict[str, str] = {}
-        for text in texts if setting is None else ():
-            number = written(text) or written(plain_sign(text))
-            if number is not None and (mark := decimal_mark(number.digits)):
-                example_by_mark.setdefault(mark, text)
+        if setting is None:
+            for text in texts:
+                number = written(text) or written(plain_sign(text))
+                if number is not None and (mark := decimal_mark(number.digits)):
+                    example_by_mark.setdefault(mark, text)
         self.ambiguous: Final = example_by_mark.pop("?", "")
         """The first number whose only separator may mark thousands or decimals."""
         self.mark: Final = setting or next(iter(example_by_mark), "")
@@ -236,7 +237,9 @@ class Dates:
         self._is_stated: Final = bool(setting)
         self.likely_first = "day"
         """The part with which ambiguous dates seem to begin; only for suggestions."""
-        for text in texts if setting is None else ():
+        if setting is not None:
+            return
+        for text in texts:
             if self.order or not _DATE_LIKE.search(text):
                 continue
             numbers = year_last(text, codes) or _BEFORE_CLOCK.match(text)

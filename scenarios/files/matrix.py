@@ -209,8 +209,9 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
     to_itself = {pair["from"]: pair["ms"] for pair in pairs if pair["from"] == pair["to"]}
     others: dict[str, list[Decimal]] = {}
     for pair in pairs:
-        for city in (pair["from"], pair["to"]) if pair["from"] != pair["to"] else ():
-            others.setdefault(city, []).append(pair["ms"])
+        if pair["from"] != pair["to"]:
+            for city in (pair["from"], pair["to"]):
+                others.setdefault(city, []).append(pair["ms"])
     far = [city for city, ms in to_itself.items() if city in others and ms > median(others[city])]
     if far:
         cities = listed(

@@ -71,7 +71,7 @@ def refusal(
     )
     paths = {path for question in asked for path in _paths(question.options)}
     for path in (candidate for candidate in _paths(unanswered) if candidate not in paths):
-        entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
+        entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if len(path) > 1 else unanswered[path[0]]}
         asked.append(OptionNeeded(f'{".".join(path)} is still "{OPEN}"', **entry))
     given = options.stated()
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'

@@ -46,7 +46,9 @@ def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[
         yield from _by_name(accounts, workload.securities, workload.cash)
     # A script spells out its transactions: bids and orders name both accounts, and a trade has a
     # delivery leg and a payment leg.
-    for step in workload.steps if isinstance(workload, Script) else ():
+    if not isinstance(workload, Script):
+        return
+    for step in workload.steps:
         match step.body:
             case {"securities_account": str(holding), "cash_account": str(cash)}:
                 yield holding, cash

@@ -58,9 +58,10 @@ class RawGenesis:
         if isinstance(calendar, str) and calendar in shipped_calendars():
             return frozenset(shipped_holidays(calendar))
         days = set()
-        for entry in calendar if isinstance(calendar, list) else ():
-            with suppress(ValueError):  # reported by the validation
-                days.add(date.fromisoformat(str(entry)))
+        if isinstance(calendar, list):
+            for entry in calendar:
+                with suppress(ValueError):  # reported by the validation
+                    days.add(date.fromisoformat(str(entry)))
         return frozenset(days)
 
     def merged(self, field: str) -> dict[str, Raw]:

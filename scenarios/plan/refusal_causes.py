@@ -108,7 +108,9 @@ def has_reference(step: Submission) -> bool:
 
 
 def _names(body: msgspec.Struct | None) -> Iterator[str]:
-    for field in body.__struct_fields__ if body else ():
+    if not body:
+        return
+    for field in body.__struct_fields__:
         value = getattr(body, field)
         if isinstance(value, msgspec.Struct):
             yield from _names(value)

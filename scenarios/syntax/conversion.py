@@ -153,7 +153,8 @@ class Converter:
                 return UNITS[unit].parse(self._plain(unit, value, path))
             except UnitError as error:
                 is_number = unit in NUMERIC_UNITS and remedies.unquoted(value) is not None
-                return self.reject(path, f"{error}, got {quoted(value)}{_UNQUOTE * is_number}")
+                hint = _UNQUOTE if is_number else ""
+                return self.reject(path, f"{error}, got {quoted(value)}{hint}")
         if isinstance(type_, inspect.UnionType):
             return self._union(type_, value, path)
         if isinstance(type_, inspect.StructType):

@@ -48,7 +48,9 @@ class EarlierReading:
         """Whether the scenario may stem from release 0.2.0. It becomes false at the first thing
         that this release would have refused, and is false from the start if no currencies are
         listed."""
-        for path, value in _values(document, "") if self.loaded else ():
+        if not self.loaded:
+            return
+        for path, value in _values(document, ""):
             known = _fields().get(path)
             self.loaded &= known is not None and bool(re.fullmatch(known or "(?s).*", str(value)))
             if isinstance(value, str):

@@ -221,7 +221,8 @@ class LogDirectory:
                 text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text
-        raise (FixableRow if ids else UnknownLogName)(field, self._unknown[name])
+        error_type = FixableRow if ids else UnknownLogName
+        raise error_type(field, self._unknown[name])
 
     def _account_of(self, party: str, asset: str, field: str) -> Account:
         """Chooses a party's account for an asset, in this order of preference:

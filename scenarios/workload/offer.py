@@ -130,7 +130,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         stream, sizes = context.stream("orders"), self._sizes(series)
         times_us = placed((quarter_us + 2 * quarter_us * n // count for n in range(count)), periods)
         for at_us, account in zip(times_us, accounts, strict=True):
-            order = (tx.Tender if self.buyback else tx.Subscribe)(
+            order_type = tx.Tender if self.buyback else tx.Subscribe
+            order = order_type(
                 offer=opening.id,
                 amount=tx.Money(series.id, stream.pick(sizes)),
                 cash_account=account.id,

@@ -136,9 +136,10 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         """Yield the dates after ``first`` that a step declares to be holidays."""
         for step in self._accepted("HOLIDAYS_ADD"):
             dates = step.body.get("dates")
-            for day in dates if isinstance(dates, list) else ():
-                if type(day) is datetime.date and day > first:
-                    yield day
+            if isinstance(dates, list):
+                for day in dates:
+                    if type(day) is datetime.date and day > first:
+                        yield day
 
     def openings(self) -> Iterator[tuple[int, datetime.date]]:
         """Yield (time, date) for each business day that a step opens."""

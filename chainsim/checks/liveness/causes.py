@@ -264,7 +264,7 @@ class Causes:
         if entry_nodes:
             clause = (
                 f"a fault impaired {shown_node(wait.node)}, its links or its "
-                f"entry {'nodes' if entry_nodes[1:] else 'node'} {names(entry_nodes)}"
+                f"entry {'nodes' if len(entry_nodes) > 1 else 'node'} {names(entry_nodes)}"
             )
         faults = self._faults([wait.node, *entry_nodes], 0) or self._impairments()
         return Cause("client-cut-off", clause, "", faults)

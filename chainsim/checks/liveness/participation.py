@@ -317,7 +317,7 @@ class Participation(ClusterCheck):
         if not self._trailing.keys().isdisjoint(silent):
             return self._doubt()
         if silent:
-            more = f", nor had {len(silent) - 1} others" if silent[1:] else ""
+            more = f", nor had {len(silent) - 1} others" if len(silent) > 1 else ""
             since = moment(self.context.clock, voters[silent[0]])
             return f"{silent[0]} had nothing to vote for since {since}{more}"
         return "" if voters else self.say("faults affect every quorum, or its primary")

@@ -72,10 +72,11 @@ class PendingWork:
         block: Block | None = record.block
         if block is None:
             return
-        for request in block.batch.requests if self._byzantine else ():
-            if sent := self._byzantine.get(request.digest_bytes):
-                self._served_us[sent.node] = record.at_us
-                self._byzantine[request.digest_bytes] = None
+        if self._byzantine:
+            for request in block.batch.requests:
+                if sent := self._byzantine.get(request.digest_bytes):
+                    self._served_us[sent.node] = record.at_us
+                    self._byzantine[request.digest_bytes] = None
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             self._may_recur |= receipt.code in (E_EXPIRED, E_SCHEMA)
             if receipt.type == "KEY_RECOVER" and receipt.code == "OK":

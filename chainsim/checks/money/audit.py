@@ -218,7 +218,8 @@ class Audit:
             if isinstance(judge := self._checks.get(AUTHORITY), authority.Authority):
                 judge.on_success(record, step)
         else:
-            books.counts["refusals"] += not is_resubmitted(receipt)
+            if not is_resubmitted(receipt):
+                books.counts["refusals"] += 1
             if next(objections, None) is None:
                 what = "refused with {}, though no rule forbids it"
                 self._report(record, label(receipt), Objection(REFUSALS, what, receipt.code))
@@ -288,7 +289,8 @@ class Audit:
             for objection in _wrong_results(step, check):
                 self._report(record, label(receipt), objection)
         if receipt.postings or receipt.minted or (step.succeeded and receipt.type == "COUPON_PAY"):
-            self.books.counts["moved"] += bool(receipt.postings)
+            if receipt.postings:
+                self.books.counts["moved"] += 1
             self.books.income.extend(step.income)
             taxes.follow_discounts(step)
             self.books.post(receipt)

@@ -462,8 +462,10 @@ class Books:
             if posting.asset in self.securities:
                 security = self.securities[posting.asset]
                 holders = security.holders
-                is_holder = self.held(posting.account, posting.asset) > 0
-                (holders.add if is_holder else holders.discard)(posting.account)
+                if self.held(posting.account, posting.asset) > 0:
+                    holders.add(posting.account)
+                else:
+                    holders.discard(posting.account)
                 if security.census and posting.account in self.accounts:
                     holding = (self.accounts[posting.account].owner, posting.asset)
                     gains[holding] = gains.get(holding, 0) + posting.delta

@@ -122,7 +122,9 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
     coupon = DueCoupon(number, day, held, orders, SortedDict.fromkeys(held, 0))
     security.coupons[number] = coupon
     left = dict(held)
-    for _, trade in sorted(security.trades.items()) if with_claims else ():
+    if not with_claims:
+        return
+    for _, trade in sorted(security.trades.items()):
         if trade.accepted and includes(books, security, coupon, trade.due, trade.cum):
             seller = trade.delivery.source
             before = left.get(seller, 0)

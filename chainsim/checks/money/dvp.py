@@ -54,8 +54,9 @@ class DeliveryVersusPayment(MoneyProperty):
             return
         expected = Counter[tuple[str, str]]()
         for trade in self.books.trades.values():
-            for leg in trade.legs if trade.accepted else ():
-                expected[leg.source, leg.amount.asset] += leg.amount.amount
+            if trade.accepted:
+                for leg in trade.legs:
+                    expected[leg.source, leg.amount.asset] += leg.amount.amount
         for offer in self.books.offers.values():
             for account, placed in offer.orders.items():
                 expected[account, placed.asset] += placed.reserved
@@ -89,8 +90,9 @@ class DeliveryVersusPayment(MoneyProperty):
 
 def release(step: AuditStep, trade: Trade) -> None:
     """End a trade without settlement, and expect its reservations to be freed."""
-    for leg in trade.legs if trade.accepted else ():
-        step.shift(leg.source, leg.amount.asset, leg.amount.amount, "reserved", "free")
+    if trade.accepted:
+        for leg in trade.legs:
+            step.shift(leg.source, leg.amount.asset, leg.amount.amount, "reserved", "free")
     step.released += (trade.id,)
     if step.succeeded:
         step.books.end_trade(trade)

@@ -90,9 +90,10 @@ class Economics(MoneyProperty):
             case CouponPay(series=series, number=number):
                 touched[series, number] |= self._close(series, number)
             case ForcedTransfer(with_coupons=True) as body:
-                security = self.books.securities.get(body.amount.asset)
-                for number in security.coupons if security else ():
-                    self._coupons[body.amount.asset, number].seized |= {body.source, body.target}
+                if security := self.books.securities.get(body.amount.asset):
+                    for number in security.coupons:
+                        coupon = self._coupons[body.amount.asset, number]
+                        coupon.seized |= {body.source, body.target}
             case OfferSettle(offer=id_):
                 yield from self._compare_orders(step, id_)
         for key, accounts in touched.items():
@@ -224,4 +225,4 @@ def _first_paid_for(deal: Delivery) -> int:
 def _tolerance(security: Security, coupon: DueCoupon, deals: int) -> int:
     """The allowed rounding error, in minor units, of an account's coupon after ``deals`` deals."""
     unit = coupon_books.earned(security, coupon, security.terms.denomination)
-    return 2 * deals + unit // 2 * bool(deals)
+    return 2 * deals + unit // 2 if deals else 0

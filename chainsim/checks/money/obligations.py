@@ -139,11 +139,12 @@ class SettledObligations(MoneyProperty):
 
     def _notes(self) -> Iterator[str]:
         if self.excused:
-            more = f" (and {len(self.excused) - 1} more)" if self.excused[1:] else ""
+            more = f" (and {len(self.excused) - 1} more)" if len(self.excused) > 1 else ""
             yield f"under rules before version 3, {self.excused[0]}{more}"
         for id_, security in self.books.securities.items():
             if terms.term(security.terms, "coupon_type") == "floating":
                 fixed = {fixing.number for fixing in terms.term(security.terms, "fixings")}
                 if missing := [str(number) for number in security.coupons if number not in fixed]:
-                    coupons = f"coupon{'s' * (len(missing) > 1)} {', '.join(missing)} of {id_}"
+                    noun = "coupons" if len(missing) > 1 else "coupon"
+                    coupons = f"{noun} {', '.join(missing)} of {id_}"
                     yield f"the rate fixing for {coupons} is missing, so the previous rate applies"

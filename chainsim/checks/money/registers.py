@@ -74,7 +74,9 @@ class Registers(MoneyProperty):
 
     def at_end(self, end: RunEnd) -> None:
         """Compare the audit's books with the final state of each ledger at the same height."""
-        for node, entries in end.entries.items() if self.context.genesis else ():
+        if not self.context.genesis:
+            return
+        for node, entries in end.entries.items():
             height = end.ledgers[node].height
             if height == self.books.counts["blocks"]:
                 for what in stored.differences(self.books, entries):

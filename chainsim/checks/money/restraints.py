@@ -219,7 +219,10 @@ def _bar(step: AuditStep, body: PartyBar | PartyReadmit) -> Objections:
     if (body.party in books.barred) == bars:
         yield Objection(RESTRAINTS, "{} is {} barred", body.party, "already" if bars else "not")
     if step.succeeded:
-        (books.barred.add if bars else books.barred.discard)(body.party)
+        if bars:
+            books.barred.add(body.party)
+        else:
+            books.barred.discard(body.party)
         books.counts["restrained"] += bars
 
 

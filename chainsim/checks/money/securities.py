@@ -168,9 +168,11 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
         what = "{} has an invalid {}"
         yield Objection(SECURITIES, what, body.id, ", ".join(invalid) or "currency")
     yield from holder_limits.has_home(books, series)
-    for other in books.securities.values() if body.metal else ():
-        if other.terms.metal == body.metal and other.terms.unit != body.unit:
-            yield Objection(SECURITIES, "{} has the same price, but another unit", other.terms.id)
+    if body.metal:
+        for other in books.securities.values():
+            if other.terms.metal == body.metal and other.terms.unit != body.unit:
+                what = "{} has the same price, but another unit"
+                yield Objection(SECURITIES, what, other.terms.id)
     if body.underlying and body.underlying not in books.asset_values:
         yield Objection(SECURITIES, "there is no asset {}", body.underlying)
     elif books.asset_currencies.get(body.underlying, body.currency) != body.currency:

@@ -107,7 +107,9 @@ class StepOrder(BlockProperty):
         return is_unfounded and any(node not in context.honest for node in context.committee.ids)
 
     def on_block(self, record: Executed, block: Block) -> None:
-        for request in block.batch.requests if self._steps else ():
+        if not self._steps:
+            return
+        for request in block.batch.requests:
             step = self._steps.get(request.digest)
             if step in self._executions:
                 self._repeats.append(Execution(record.sequence, step, record))

@@ -115,8 +115,9 @@ def issued(step: AuditStep, series: Series, account: str, face: int, cash: int) 
 def follow_discounts(step: AuditStep) -> None:
     """Move discounts pro rata with the bills that a receipt moves. Call before it is posted."""
     books, changes = step.books, Counter[tuple[str, str]]()
-    for posting in step.receipt.postings if books.discounts else ():
-        changes[posting.account, posting.asset] += posting.delta
+    if books.discounts:
+        for posting in step.receipt.postings:
+            changes[posting.account, posting.asset] += posting.delta
     for (source, asset), delta in changes.items():
         if delta < 0 and books.discounts[source, asset]:
             debits = [

@@ -331,7 +331,7 @@ class Pricer:
         price = Fraction(self.price(float(rate))) if self._flows else self._simple(rate)
         if self._is_exact:
             return price
-        return half_up(price / self._tick + TIE_MARGIN * bool(self._flows)) * self._tick
+        return half_up(price / self._tick + (TIE_MARGIN if self._flows else 0)) * self._tick
 
     def has_yield(self, price_e4: int) -> bool:
         """Whether a price implies a valid yield."""

@@ -213,7 +213,8 @@ class Agreement(Check):
         result, tips = self.result(), set(self._tips.values())
         if result.ok or self._is_external:  # an external protocol's own log can't be seen
             return result
-        united = f"all honest validators{' with a trace' * bool(end.untraced)} now hold one ledger"
+        with_trace = " with a trace" if end.untraced else ""
+        united = f"all honest validators{with_trace} now hold one ledger"
         if not (self._forked or self._is_mixed):
             replaced = (
                 _replaced(node, min(heights), max(heights))

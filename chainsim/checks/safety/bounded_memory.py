@@ -76,7 +76,8 @@ class BoundedMemory(Check):
             if node not in self.context.honest:
                 continue
             self._inspect(end.at_us, node, status.executed)
-            self._validators += any(status.held.values())
+            if any(status.held.values()):
+                self._validators += 1
             for table, peak in sorted(status.held.items()):
                 limit = limits[table]
                 self._fullest = max(self._fullest, 100 * peak // limit)

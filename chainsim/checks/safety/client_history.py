@@ -244,7 +244,7 @@ class ClientHistory(BlockProperty):
             return result
         nodes, parties = (sorted(set(ids)) for ids in zip(*deceptions, strict=True))
         doubt = (
-            f"the Byzantine entry {'nodes' if nodes[1:] else 'node'} {names(nodes)} deceived "
+            f"the Byzantine entry {'nodes' if len(nodes) > 1 else 'node'} {names(nodes)} deceived "
             f"{names(parties)} with {plural(len(deceptions), 'false result')}"
         )
         return replace(result, doubt=doubt)

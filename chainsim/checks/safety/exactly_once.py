@@ -43,7 +43,8 @@ class ExactlyOnce(ChainProperty):
                 continue  # the ledger's own housekeeping, not a request
             who = f"request {receipt.number} of {receipt.client}"
             if receipt.code in ENVELOPE_CODES:  # refused before execution, without using its number
-                self._repeats += receipt.number in self._effective[receipt.client]
+                if receipt.number in self._effective[receipt.client]:
+                    self._repeats += 1
                 if receipt.postings or receipt.minted:
                     what = Text("{} failed with {} and still moved balances", who, receipt.code)
                     self.fail_at(record, what, "failed")

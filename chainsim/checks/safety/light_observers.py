@@ -126,7 +126,9 @@ class LightObservers(Check):
         ``copies`` is how often the observer's settings list that account."""
         last, missing = round_.record.sequence, list[Receipt]()
         for height in range(last - round_.record.amounts[0] + 1, last + 1):
-            for receipt in all_receipts(self._blocks[height]) if height in self._blocks else ():
+            if height not in self._blocks:
+                continue
+            for receipt in all_receipts(self._blocks[height]):
                 count = round_.receipts[name, receipt.digest]
                 if count > copies:
                     return f"reported receipt {short(receipt.digest)} of {name} {count} times"

@@ -351,7 +351,7 @@ def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
         return
     assets = _assets_with(DELAY, groups)
     for asset in assets:
-        suffix = f" ({asset})" if assets[1:] else ""
+        suffix = f" ({asset})" if len(assets) > 1 else ""
         delays = (median_figure(DELAY, runs, asset) for runs in groups)
         yield ResultColumn(DELAY, [f"{delay}{suffix}" if delay else "-" for delay in delays])
 

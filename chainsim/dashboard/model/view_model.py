@@ -165,8 +165,10 @@ class ViewModel:
         change = self.history.change_of(record)
         if change is not None:
             nodes_so_far = change.entered if is_entered else change.callers
-            is_first = nodes_so_far == {record.node}
-            (self._mark_notable if is_first else self.news.append)(record)
+            if nodes_so_far == {record.node}:
+                self._mark_notable(record)
+            else:
+                self.news.append(record)
 
     def _on_epoch(self, record: Reached) -> None:
         """Logs a new validator set when the first node enters it, and each newcomer that has caught

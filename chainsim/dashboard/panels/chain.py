@@ -96,9 +96,10 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
         content, text = block.content, span("")
         if content and (content.receipts or content.system_receipts):
             line = _line(content, 0, scene.model.subjects)
-            full_text = "refused: " * bool(line.refusal) + line.text
+            full_text = f"refused: {line.text}" if line.refusal else line.text
             wordings = full_text, line.brief or full_text
-            text = span(fitting(wordings, width - 1 - length_of(head)), "warn" * bool(line.refusal))
+            style = "warn" if line.refusal else ""
+            text = span(fitting(wordings, width - 1 - length_of(head)), style)
         rows.append(row(*head, text))
     return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 

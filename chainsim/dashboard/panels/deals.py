@@ -70,7 +70,7 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
             rows.append(row(span(when, "dim"), *next(fits, row(span(text, style)))))
         if len(rows) == height:
             break
-    return rows if rows[1:] else [*rows, row(span(" no recent deal", "dim"))]
+    return rows if len(rows) > 1 else [*rows, row(span(" no recent deal", "dim"))]
 
 
 def lines_of(scene: Scene, business: Business) -> Iterator[Line]:

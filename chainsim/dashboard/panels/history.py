@@ -96,7 +96,7 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     page.sort(key=lambda item: (item[0].rank is Rank.PLANNED, item[0].at_us, item[0].rank))
     lines = [line for _, rows in page for line in rows]
     title = rule(row(span(" history ", "title")), hint, width)
-    nothing = " no fault and no outage" + " so far" * (scene.mode != "OVER")
+    nothing = " no fault and no outage" + ("" if scene.mode == "OVER" else " so far")
     return [title, *(lines or [row(span(nothing, "dim"))])]
 
 
@@ -249,6 +249,8 @@ def _money(scene: Scene) -> Iterator[Entry]:
             sums.append((" delayed", delay, line.delayed))
         for label, detail, part in sums:
             if part:
-                value = "at least " * bool(part.unknown) + short_amount(part.value, asset, units)
-                text = value + label + " so far" * (scene.mode != "OVER")
+                value = short_amount(part.value, asset, units)
+                if part.unknown:
+                    value = f"at least {value}"
+                text = value + label + ("" if scene.mode == "OVER" else " so far")
                 yield Entry(NEVER_US, Rank.MONEY, ("=", "dim"), text + detail, brief=text)

@@ -142,7 +142,8 @@ def _quorum(scene: Scene) -> Tile:
     kinds = [" vote"]
     # Some validators' votes can't be relied on, so the figure says which ones it counts.
     if quorum.has_unreliable:
-        kinds = [" honest voting"] * any(node.byzantine for node in scene.voting) + [" usable"]
+        has_byzantine = any(node.byzantine for node in scene.voting)
+        kinds = [" honest voting", " usable"] if has_byzantine else [" usable"]
     figures = [f"{quorum.voting}{kind}, need {quorum.needed}" for kind in (*kinds, "")]
     # The normal case comes first. Each later condition overrides what was set before it.
     word, hue = (f"{quorum.spare} SPARE", "ok") if quorum.spare > 0 else ("NO SPARE", "warn")

@@ -108,7 +108,7 @@ def _trouble(group: Sequence[Token]) -> str:
     shares_ppm = [ppm for ppm in map(backed_ppm, group) if ppm is not None]
     states = [f"{ppm_percent(min(shares_ppm))} backed"] if shares_ppm else []
     if halted := sum(token.is_halted for token in group):
-        states.append(f"{halted} halted" if group[1:] else "halted")
+        states.append(f"{halted} halted" if len(group) > 1 else "halted")
     return ", ".join(states)
 
 
@@ -146,7 +146,8 @@ def _balances(differences: Differences, hues: dict[str, str], width: int) -> Ite
         texts = [short_number(base, asset, units)]
         for minor in rest:
             shown = in_whole_units(minor - base, asset, units) if is_relative else minor
-            texts.append("+" * (is_relative and shown > 0) + short_number(shown, asset, units))
+            sign = "+" if is_relative and shown > 0 else ""
+            texts.append(sign + short_number(shown, asset, units))
         yield [
             span(f"{balance.owner or balance.account}{part}"),
             (asset, "lead"),

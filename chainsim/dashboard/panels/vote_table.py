@@ -75,10 +75,11 @@ def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
     if len(block.versions) == 1 and not scene.fork:
         return dict.fromkeys(block.versions, "")
     letters: dict[Digest, str] = {}
-    for branch in scene.fork.branches if scene.fork else ():
-        for node in branch.validators:
-            if node in block.executed and branch.name not in letters.values():
-                letters.setdefault(block.executed[node], branch.name)
+    if scene.fork:
+        for branch in scene.fork.branches:
+            for node in branch.validators:
+                if node in block.executed and branch.name not in letters.values():
+                    letters.setdefault(block.executed[node], branch.name)
     # A to Z, then AA to ZZ, and so on.
     names = (letter * lap for lap in count(1) for letter in ascii_uppercase)
     for version in block.versions:

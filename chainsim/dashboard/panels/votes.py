@@ -156,11 +156,12 @@ def _table(
     # The labels of the totals stand below the names and states, and may widen that left part.
     labels = list(dict.fromkeys(label for column in columns for label in column.totals))
     left_cells = max(name_cells + state_cells, min(space, max(map(len, labels), default=0)))
-    for column in _extra_columns(scene) if width >= WIDE else ():
-        size = _width(column, groups)
-        if left_cells + size <= space:
-            sized.append((column, size))
-            space -= size
+    if width >= WIDE:
+        for column in _extra_columns(scene):
+            size = _width(column, groups)
+            if left_cells + size <= space:
+                sized.append((column, size))
+                space -= size
     headings = "".join(column.heading.ljust(size) for column, size in sized)
     yield row(span(" " * (3 + left_cells + GAP) + headings.rstrip(), "head"))
     for group, name in zip(groups, names, strict=True):

@@ -63,10 +63,11 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
     for group, name in zip(groups, names, strict=True):
         bar = max((bars[node] for node in group), key=lambda member_bar: member_bar.length_us)
         (state, state_style), letters, note = labels[group[0]]
-        took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
+        up_to = "up to " if len(group) > 1 else ""
+        took = f"✓ {up_to}{seconds(bar.length_us)}" if bar.is_done else ""
         # Bars have the colours of GLYPHS. If there are rival versions, a bar has the colour of its
         # validator's version instead, or is dim if that validator has seen several.
-        version_style = "dim" if letters[1:] else ""
+        version_style = "dim" if len(letters) > 1 else ""
         if len(letters) == 1 and len(versions) > 1:
             version_style = _version_style(letters)
         rows.append(

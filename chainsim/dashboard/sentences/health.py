@@ -126,7 +126,7 @@ def money_troubles(scene: Scene) -> Iterator[str]:
         yield "The books are wrong"
     for token in safety.short:
         backed = ppm_percent(vitals.backed_ppm(token) or 0)
-        yield f"{token.id} is {'halted and ' * token.is_halted}only {backed} backed"
+        yield f"{token.id} is {'halted and ' if token.is_halted else ''}only {backed} backed"
     overdue = scene.market.standing["overdue"].values() if scene.info.has_assets else ()
     if count := sum(part.count for part in overdue):
         yield f"{plural(count, 'deal')} {'are' if count > 1 else 'is'} overdue"
@@ -178,9 +178,9 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
             who = "all validators"
         elif level is Detail.NUMBERS and len(groups) > 1:
             who = str(len(ids))
-        elif is_counted and ids[1:]:
+        elif is_counted and len(ids) > 1:
             who = plural(len(ids), "validator")
-        clause = f"{who} {'are' if ids[1:] else 'is'} {state}"
+        clause = f"{who} {'are' if len(ids) > 1 else 'is'} {state}"
         if level is Detail.TIMES:
             clause += _particulars(scene, ids, has_other_times=len(starts_us) > 1)
         yield clause

@@ -172,7 +172,7 @@ def censorship(scene: Scene) -> str:
     who = listed([scene.info.name(id_) for id_ in first.by])
     if len(who) > CENSOR_CELLS:
         who = names_of(scene, first.by)
-    text = f"{who} {'keep' if first.by[1:] else 'keeps'} out the {request_of(scene, first)}"
+    text = f"{who} {'keep' if len(first.by) > 1 else 'keeps'} out the {request_of(scene, first)}"
     text += f", sent {waited(scene, first.sent_us)} ago"
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 

@@ -284,8 +284,9 @@ class Adversary(FaultyMachines):
             kept.append(planned)
         self.queue[:] = kept
         heapify(self.queue)
-        for sender, receiver in lost if self.kernel.is_ordered else ():
-            self._break_link(sender, receiver)
+        if self.kernel.is_ordered:
+            for sender, receiver in lost:
+                self._break_link(sender, receiver)
 
     def _wipe(self, process: Process, _nothing: None) -> None:
         self.kernel.restart(process, amnesia=True)

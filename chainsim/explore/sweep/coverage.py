@@ -146,10 +146,9 @@ class Transactions:
             if content != default:
                 if default is not msgspec.NODEFAULT:
                     self.seen.add(prefix + name)
-                for item in (
-                    (content if isinstance(content, tuple) else (content,)) if inner else ()
-                ):
-                    self._add(f"{prefix}{name}.", item)
+                if inner:
+                    for item in content if isinstance(content, tuple) else (content,):
+                        self._add(f"{prefix}{name}.", item)
 
 
 def optional_fields(kind: str = "") -> Iterator[str]:

@@ -166,7 +166,9 @@ class Journal:
         """Whether a sweep of the seeds ``first`` to ``last - 1`` can use any saved result. It can
         use that of a single seed, or of a chunk with exactly the bounds of one of its own
         chunks."""
-        for start, count in self._done if self._resumes else ():
+        if not self._resumes:
+            return False
+        for start, count in self._done:
             boundary = start - start % CHUNK
             bounds = max(first, boundary), min(last, boundary + CHUNK)
             if (start, start + count) == bounds or (count == 1 and first <= start < last):

@@ -54,7 +54,7 @@ class State(NamedTuple):
         to the score, and so does a decision that only one validator knows."""
         # A validator knows the latest decision if its rank by commit point is 0.
         knowing = sum(not committed for *_, committed in self.validators)
-        return self.elections + MAX_LAG * (knowing == 1)
+        return self.elections + (MAX_LAG if knowing == 1 else 0)
 
 
 class _Validator(msgspec.Struct):
@@ -88,7 +88,8 @@ class AbstractStates:
 
     def _on_milestone(self, record: Reached) -> None:
         cue = self._cues.of(record.event, record.view, record.sequence)
-        self._elections += cue == "election"
+        if cue == "election":
+            self._elections += 1
         if cue == "decision":
             self._elections_at_decision = self._elections
         if record.event == "committed" and (validator := self._validators.get(record.node)):

@@ -179,9 +179,10 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
 def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
     """Run a scenario on a ledger alone; if a market passes, rerun it with extra transactions."""
     outcome = run_on_ledger(scenario)
-    for market_run in MARKET_RUNS if has_market(job.base) else ():
-        if not outcome.found:
-            outcome = _joined(outcome, market_run(job.base, seed))
+    if has_market(job.base):
+        for market_run in MARKET_RUNS:
+            if not outcome.found:
+                outcome = _joined(outcome, market_run(job.base, seed))
     return outcome
 
 

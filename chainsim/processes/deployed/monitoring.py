@@ -155,7 +155,8 @@ class Monitor:
                 headers = [("Content-Type", type_), ("Content-Length", str(len(body)))]
                 headers.append(("Connection", "close"))
                 head = h11.Response(status_code=status, headers=headers, reason=status.phrase)
-                await stream.send_all(http.send(head) + body * (request.method != b"HEAD"))
+                payload = b"" if request.method == b"HEAD" else body
+                await stream.send_all(http.send(head) + payload)
 
     def _page(self, path: bytes) -> tuple[HTTPStatus, str, str]:
         """Returns the (status, content type, text) of the response for a URL's path."""

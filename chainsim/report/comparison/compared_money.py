@@ -141,9 +141,9 @@ def money_result(
     # blocked in each run or, without a verdict, list each run's harm.
     has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
     if not any(breaches) and (clauses or not has_debt):
-        clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
+        clauses.append(f"nothing failed or was late in {'any' if len(names) > 2 else 'either'} run")
     elif all(breach == breaches[0] for breach in breaches) and len(set(map(_harm, summaries))) == 1:
-        clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
+        clauses.append(f"in {'all' if len(names) > 2 else 'both'} runs, {_harm(summaries[0])}")
     elif clauses:
         for name, run in zip(names, summaries, strict=True):
             if blocked := wording.blocked(run.money):

@@ -41,7 +41,9 @@ def reporting_missing(warn: Callable[[str], None]) -> Iterator[None]:
     finally:
         _missing.reset(token)
     if missing:
-        shown = " ".join(sorted(missing)[:MAX_SHOWN]) + " …" * (len(missing) > MAX_SHOWN)
+        shown = " ".join(sorted(missing)[:MAX_SHOWN])
+        if len(missing) > MAX_SHOWN:
+            shown += " …"
         warn(
             f"warning: no installed font has the characters {shown}, so charts show boxes for "
             "them; install a font that has them, such as one of the Noto family"

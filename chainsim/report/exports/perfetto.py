@@ -71,9 +71,10 @@ def _names(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
         name = f"{node} ({roles[node]})" if node in roles else node or "faults"
         yield _meta(pid, 0, "process_name", name)
         yield _meta(pid, 0, "process_sort_index", pid)
-        for tid, track in TRACKS.items() if node else ():
-            yield _meta(pid, tid, "thread_name", track)
-            yield _meta(pid, tid, "thread_sort_index", tid)
+        if node:
+            for tid, track in TRACKS.items():
+                yield _meta(pid, tid, "thread_name", track)
+                yield _meta(pid, tid, "thread_sort_index", tid)
 
 
 def _meta(pid: int, tid: int, what: str, value: str | int) -> Event:

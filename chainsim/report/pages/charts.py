@@ -80,7 +80,7 @@ def waits(observed: Observed) -> Any:
         starts_us = [span.from_us for span in impaired] + [
             fault.from_us for fault in summary.faults
         ]
-        drawn.x_range.start = 0.9 * seconds(min([edges[1] if edges[2:] else 0, *starts_us]))
+        drawn.x_range.start = 0.9 * seconds(min([edges[1] if len(edges) > 2 else 0, *starts_us]))
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
     # Zoom in on the impaired periods, the faults (a box's left and right) and the slowest request.
     if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:

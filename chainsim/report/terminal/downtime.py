@@ -140,7 +140,7 @@ def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, st
         detail = f"not in the total: {who}, via {names(entry.nodes) or 'no remaining node'}"
         yield label, length(entry.hours_per_year), detail
         label = ""
-    if entries[MAX_RATES:]:
+    if len(entries) > MAX_RATES:
         yield "", "", f"and {len(entries) - MAX_RATES} more sets of nodes; --json lists them"
     if entries:
         yield "", "", "a party's own outages come on top of these"

@@ -54,6 +54,6 @@ def _payers(money: Settlements, lines: Sequence[Line], dot: str, is_cut_short: b
             if column in STYLES
         )
         table.add_row(Text(line.party or "others"), Text(f" {dot} ".join(words)))
-    if lines[MAX_SHOWN:]:
+    if len(lines) > MAX_SHOWN:
         table.add_row("", "and others; chainsim export --format csv lists all", style="dim")
     return table

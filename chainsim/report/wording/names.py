@@ -93,7 +93,8 @@ class FaultNames:
                 template = "the network was split, with {who} on one side"
             # The phrase names only the smaller side, and no side if there are more than two.
             side = min(fault.groups, key=len, default=())
-            fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
+            named_side = () if len(fault.groups) > 2 else side
+            fault = replace(fault, groups=(), targets=side, nodes=named_side)
             # Without a city or a validator on that side, there is nothing useful to name.
             if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
                 return "connections failed between parts of the network"

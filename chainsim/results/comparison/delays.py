@@ -98,7 +98,7 @@ class Delays:
             if pair.differs and (deal := self._deal_pairs.get(pair.deal)):
                 postings += deal.undisturbed.postings  # the deal would have needed its money too
             # Check the funds a little before a late step: money that came just then delayed it too.
-            needed_us = (pair.disturbed.at_us or NEVER) - self._late_us * pair.is_late
+            needed_us = (pair.disturbed.at_us or NEVER) - (self._late_us if pair.is_late else 0)
             lacked = self.of_funds(postings, min(until_us, needed_us))
             return joint((self._of_step(pair, until_us), lacked))
         # A deal is held up by its own steps or its money, or else by the steps that triggered its
@@ -215,10 +215,11 @@ class Delays:
         if not self._new_accounts:
             return
         for row in rows:
-            for name in names_of(row.plan, None) if row.plan else ():
-                opening = self._new_accounts.get(name)
-                if opening and opening.due_us < row.due_us:
-                    yield opening
+            if row.plan:
+                for name in names_of(row.plan, None):
+                    opening = self._new_accounts.get(name)
+                    if opening and opening.due_us < row.due_us:
+                        yield opening
 
     def _absent(
         self, rows: Iterable[RequestRow], from_us: int, until_us: int

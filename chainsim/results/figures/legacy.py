@@ -148,11 +148,12 @@ def recorded_voters(summary: RunSummary) -> Voters:
     first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
     ids = tuple(node.id for node in first)
     members = {0: ids}
-    for change in summary.highlights.reconfigurations if summary.highlights else ():
-        ids = members[change.at_us] = (
-            *(id_ for id_ in ids if id_ not in change.left),
-            *change.joined,
-        )
+    if summary.highlights:
+        for change in summary.highlights.reconfigurations:
+            ids = members[change.at_us] = (
+                *(id_ for id_ in ids if id_ not in change.left),
+                *change.joined,
+            )
     bound = known(summary.protocol).fault_bound
     sets = (
         ValidatorSet(at_us, ids, quorum_size(len(ids), bound), max_byzantine(len(ids), bound))

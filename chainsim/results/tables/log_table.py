@@ -136,10 +136,12 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     dates = set[str]()
     for rows, line in enumerate((entry for entry in lines if entry.outcome != "skipped"), 1):
         dates.add(line.date)
-        settled += line.outcome == "settled"
+        if line.outcome == "settled":
+            settled += 1
         if line.delay_us is not None:
             # A row counts as delayed after more than a minute on the log's clock.
-            delayed += line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us
+            if line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us:
+                delayed += 1
             push = heapq.heappush if len(longest_delays) < MAX_NAMED else heapq.heappushpop
             push(longest_delays, (line.delay_us, -rows, line))
         elif line.outcome != "settled" and len(unsettled) < MAX_NAMED:

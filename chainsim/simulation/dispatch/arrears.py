@@ -120,7 +120,9 @@ class Arrears:
 
     def on_block(self, block: Block) -> None:
         """Forget the matched trades that have settled, expired or been cancelled."""
-        for receipt in (*block.system_receipts, *block.receipts) if self._open else ():
+        if not self._open:
+            return
+        for receipt in (*block.system_receipts, *block.receipts):
             for name, value in receipt.data:
                 if name == "dvp" and receipt.type != "DVP_MATCH":
                     self._end(value)

@@ -182,8 +182,9 @@ class Attempts:
             del self._senders[step.client].steps[step]
             self._waiting.unexamined.extend(step.leave_queues())
             undecided += self._resending.on_done(step)
-            for (account, _), _ in step.debits if step.last_absent else ():
-                self._release_displaced(now_us, account)
+            if step.last_absent:
+                for (account, _), _ in step.debits:
+                    self._release_displaced(now_us, account)
 
     def _keep_refused(self, now_us: int, step: DispatchStep) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""

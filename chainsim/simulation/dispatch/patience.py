@@ -100,8 +100,10 @@ class Patience:
         """Note that a client has signed a request, or that one of its requests has ended."""
         if answer.node in self._honest:
             numbers = self._open.setdefault(answer.node, set())
-            is_signed = isinstance(answer, records.Submitted)
-            (numbers.add if is_signed else numbers.discard)(answer.number)
+            if isinstance(answer, records.Submitted):
+                numbers.add(answer.number)
+            else:
+                numbers.discard(answer.number)
             if not numbers:
                 del self._open[answer.node]
             self._update(answer.at_us, has_result=isinstance(answer, records.Final))

@@ -371,14 +371,16 @@ class Sender:
         if not self.is_waiting:
             self.served_us = step.sent_us
         self._unsigned[ticket] = step
-        self._ordered += step.place is not None
+        if step.place is not None:
+            self._ordered += 1
 
     def on_signed(self, number: int) -> DispatchStep | None:
         """Return the submission that the client has signed under this request number."""
         if not self._unsigned:
             return None
         step = self._signed[number] = self._unsigned.popitem(last=False)[1]
-        self._ordered -= step.place is not None
+        if step.place is not None:
+            self._ordered -= 1
         return step
 
     def on_result(self, record: records.Final | records.Refused) -> DispatchStep | None:
@@ -386,6 +388,7 @@ class Sender:
         self.served_us = record.at_us
         if isinstance(record, records.Refused) and record.ticket in self._unsigned:
             step = self._unsigned.pop(record.ticket)
-            self._ordered -= step.place is not None
+            if step.place is not None:
+                self._ordered -= 1
             return step
         return self._signed.pop(record.number, None)

@@ -143,7 +143,9 @@ class ScreenedRuns(Runs):
         """Words the size of a round, such as "the next 40 outages (30 regular, 10 added by the
         search)". The details explain why it differs from the number announced at the start."""
         outages = [self._variants.outages.get(self._tasks[index][1]) for index in indexes]
-        words = "the next " * (len(indexes) < self.total) + plural(len(indexes), "outage")
+        words = plural(len(indexes), "outage")
+        if len(indexes) < self.total:
+            words = f"the next {words}"
         if added := sum(outage.is_added for outage in outages if outage):
             words += f" ({len(indexes) - added:,} regular, {added:,} added by the search)"
         return words

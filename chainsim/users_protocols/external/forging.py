@@ -143,8 +143,12 @@ class Fields:
         """Raise ``ValueError`` if a signer field holds anything but node ids. The attacker wouldn't
         recognise such a value as a signature, and would forge it, which no real attacker can."""
         layout = self._layout
-        for holder in containers(document) if layout.keys else ():
-            for key, value in holder.items() if type(holder) is dict else ():
+        if not layout.keys:
+            return
+        for holder in containers(document):
+            if type(holder) is not dict:
+                continue
+            for key, value in holder.items():
                 if key not in layout.keys or value in layout.ids or layout.entries(key, value):
                     continue
                 # Any other string is harmless, such as the author of a genesis block.

@@ -273,8 +273,9 @@ def number_in(document: Any, names: tuple[str, ...]) -> int | None:
     """Return the first integer field with one of these ``names``. It is looked for in the message
     itself, and then one level down. It must fit ``wire.Count``, from 0 to below 2**53."""
     for holder in (document, *parts(document).values()):
-        for name in names if type(holder) is dict else ():
-            number = holder.get(name)
-            if type(number) is int and 0 <= number < 1 << 53:
-                return number
+        if type(holder) is dict:
+            for name in names:
+                number = holder.get(name)
+                if type(number) is int and 0 <= number < 1 << 53:
+                    return number
     return None

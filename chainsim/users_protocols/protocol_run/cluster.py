@@ -211,10 +211,11 @@ class Cluster:
         if self.is_piped and not all(map(process.may_send_to, message.to)):
             return
         # With ordered links, also append the message to the stream of each open connection.
-        for id_ in message.to if process.links else ():
-            stream = self.processes[id_].links.get(process.id)
-            if stream is not None and id_ in process.links:
-                stream.append(message)
+        if process.links:
+            for id_ in message.to:
+                stream = self.processes[id_].links.get(process.id)
+                if stream is not None and id_ in process.links:
+                    stream.append(message)
         self.sent.append(message)
         if self.journal is not None and not self.judge.has_failed:
             self.journal.append((process, message))

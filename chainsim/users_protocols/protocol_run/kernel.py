@@ -166,8 +166,9 @@ class Kernel(Cluster):
 
     def _boot(self, process: Process, crash_after: int | None) -> None:
         peers = [self.processes[id_] for id_ in self.ids if id_ != process.id]
-        for peer in peers if self.is_ordered else ():
-            self._disconnect(process, peer)
+        if self.is_ordered:
+            for peer in peers:
+                self._disconnect(process, peer)
         process.boots += 1
         self._instances += 1
         process.instance = self.program.new_instance()
@@ -185,8 +186,9 @@ class Kernel(Cluster):
         self._note(process, log.Booted(boot))
         process.begin(boot, self.program.greeting, process.instance.refuse_sends)
         self._handle(process, process.instance.boot(boot), crash_after)
-        for peer in peers if self.is_ordered else ():
-            self._connect(process, peer)
+        if self.is_ordered:
+            for peer in peers:
+                self._connect(process, peer)
 
     def _disconnect(self, process: Process, other: Process) -> None:
         ends = [(process, other), (other, process)]

@@ -36,7 +36,7 @@ def behind(
     numbered = {step.number: step for step in steps}
     voters = [{vote.event.peer for vote in (*_votes(steps, end), end)} for end in ends]
     # The peers that voted for each of several conflicting decisions.
-    suspects = set.intersection(*voters) if ends[1:] else set()
+    suspects = set.intersection(*voters) if len(ends) > 1 else set()
     # A shortest-path search over (distance, -step number), so that later steps win ties.
     queue = [(0, -end.number) for end in ends]
     queue += [(NEAR, -_proposal(steps, end, index)) for end in ends]

@@ -243,7 +243,7 @@ def _words(group: list[Item], length: int, tokens: set[str]) -> str:
                 text += f" {name}={value}"
         direction = "to" if item.what == "send" else "from"
         return f"{item.what} {item.kind} {direction} {_peers(group)}: {text}"
-    times = f" ({len(group)} times)" if group[1:] else ""
+    times = f" ({len(group)} times)" if len(group) > 1 else ""
     if item.what in ("stderr", "note", "panic"):
         return f"{item.what}: {text if length == BRIEF else item.text}{times}"
     if item.what == "claim":
@@ -264,9 +264,9 @@ def _peers(copies: list[Item]) -> str:
     notes = []
     for fate, peers in peers_by_fate.items():
         if len(peers) == len(copies):
-            notes.append(f"all {fate}" if peers[1:] else fate)
+            notes.append(f"all {fate}" if len(peers) > 1 else fate)
         else:
-            notes.append(f"{'copies' if peers[1:] else 'copy'} to {', '.join(peers)} {fate}")
+            notes.append(f"{'copies' if len(peers) > 1 else 'copy'} to {', '.join(peers)} {fate}")
     names = ", ".join(copy.peer for copy in copies)
     return f"{names} ({'; '.join(notes)})" if notes else names
 

@@ -111,7 +111,8 @@ def _stuck(core: Core, peer: _Peer, height: Sequence, signature: bytes = _SIGNED
     blocks = proofs = 0
     for _ in core.committee.ids:
         peer.report(height, stable=stable, signature=signature)
-        blocks += peer.blocks[:1] == [height + 1]
+        if peer.blocks[:1] == [height + 1]:
+            blocks += 1
         proofs += peer.got(StateProof)
         peer.report(height, after=0, stable=stable, signature=signature)
         if peer.source.out:

@@ -61,8 +61,9 @@ def misshapen(value: Any) -> Iterator[Any]:
         yield value + value[-1:]  # type: ignore[operator]
     if isinstance(value, list | tuple):
         for place, item in enumerate(value):
-            for wrong in misshapen(item) if place in (0, 1, len(value) - 1) else ():
-                yield (*value[:place], wrong, *value[place + 1 :])
+            if place in (0, 1, len(value) - 1):
+                for wrong in misshapen(item):
+                    yield (*value[:place], wrong, *value[place + 1 :])
 
 
 def _denials(proof: BalanceProof) -> Iterator[BalanceProof]:

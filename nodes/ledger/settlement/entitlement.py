@@ -273,7 +273,9 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
         _transfer(ctx, instruction, Income(ctx, series, claim.number), claim, claim.amount)
     # A trade that was funded only after a record date has no stored claim for it, so create one.
     seller, quantity = instruction.delivery.source, instruction.delivery.amount
-    for number in _recorded_since(ctx, series, instruction, due) if due else ():
+    if not due:
+        return
+    for number in _recorded_since(ctx, series, instruction, due):
         if all(claim.number != number for claim in pending):
             income = Income(ctx, series, number)
             amount, cover = income.earned_by(quantity), 0

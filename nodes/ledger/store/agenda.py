@@ -67,8 +67,9 @@ class Agenda:
             if self._sleepers:
                 self._wake(key, level(value))
                 # A sleeper may also wait for a change in an index that lists this entry.
-                for index, _ in groups_of(key, value) if value is not None else ():
-                    self._wake(index, 0)
+                if value is not None:
+                    for index, _ in groups_of(key, value):
+                        self._wake(index, 0)
 
     @property
     def has_awake_trades(self) -> bool:

@@ -300,7 +300,9 @@ def _second_name(register: Table, options: Reading) -> tuple[list[str], dict[str
     owner_stem = _KIND_OF_NAME.sub("", words(register.headers.get("owner", ""))).strip()
     are_firms = options.defaults.get("role", "investor") != "investor"
     records = [record for record in register.records if "owner" in record.cells]
-    for index, header in register.unread.items() if "owner" in register.headers else ():
+    if "owner" not in register.headers:
+        return [], {}
+    for index, header in register.unread.items():
         stem, count = _KIND_OF_NAME.subn("", words(header))
         is_like = stem.strip() == owner_stem or (are_firms and not (owner_stem and stem.strip()))
         if not count or not is_like or options.ignores(header):

@@ -335,11 +335,12 @@ def _question(
     if "name" not in places:
         example[max(texts or figures, key=lambda title: len(set(samples[title])))] = "name"
     question.examples = [{"meanings": example}]
-    for title in samples if names_repeat and "id" not in places else ():
+    if names_repeat and "id" not in places:
         # Rows with the same name can only be told apart by an id, so use a column without repeats.
-        if example[title] == IGNORE and len(set(samples[title])) == len(samples[title]):
-            example[title] = "id"
-            break
+        for title, values in samples.items():
+            if example[title] == IGNORE and len(set(values)) == len(values):
+                example[title] = "id"
+                break
     # Further examples read a column as an asset or as the roles. Their trials reveal the questions
     # that would follow from that answer, about the amounts or about unknown roles.
     for title in figures[:3]:

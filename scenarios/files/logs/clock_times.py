@@ -318,7 +318,8 @@ class ClockTimes:
         hour = int(parts["h"])
         if parts["half"]:
             # An hour outside 1 to 12 becomes -1, which `time` refuses below.
-            hour = hour % 12 + 12 * (parts["half"][0] in "pP") if 0 < hour <= 12 else -1
+            half_day = 12 if parts["half"][0] in "pP" else 0
+            hour = hour % 12 + half_day if 0 < hour <= 12 else -1
         micros = int((parts["f"] or "").ljust(6, "0")[:6])
         try:
             clock = time(hour, int(parts["m"]), int(parts["s"] or 0), micros)

@@ -85,7 +85,8 @@ def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]
     """Tell the user, through ``report``, that the titles ``rows`` were not understood and might
     give a scale for the column ``key``. Does nothing if there are no such titles."""
     if rows:
-        texts, verb = listed((f'"{row.text[:80]}"' for row in rows), 4), "are" if rows[1:] else "is"
+        texts = listed((f'"{row.text[:80]}"' for row in rows), 4)
+        verb = "are" if len(rows) > 1 else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
         example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
         example = next(filter(is_unit, (suggested_scale(row.text, "") for row in rows)), example)

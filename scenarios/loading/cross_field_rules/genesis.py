@@ -162,14 +162,16 @@ def _tax_problems(path: str, tax: TaxSpec) -> Iterator[ScenarioError]:
     """Report a country, rate or issue price that the ledger can't represent."""
     listed = entries(f"{path}.countries", tax.countries, CountryRateSpec)
     rates = {f"{path}.rate": tax.rate, **{f"{place}.rate": entry.rate for place, entry in listed}}
-    for country, rate in tax.countries.items() if isinstance(tax.countries, dict) else ():
-        rates[place := join(f"{path}.countries", country)] = rate
-        if not re.fullmatch("[A-Z]{2}", country):
-            yield ScenarioError(place, "expected a country code of two capital letters")
+    if isinstance(tax.countries, dict):
+        for country, rate in tax.countries.items():
+            rates[place := join(f"{path}.countries", country)] = rate
+            if not re.fullmatch("[A-Z]{2}", country):
+                yield ScenarioError(place, "expected a country code of two capital letters")
     for place, holder in entries(f"{path}.holders", tax.holders, HolderRateSpec):
         rates[f"{place}.rate"] = holder.rate
-    for party, rate in tax.holders.items() if isinstance(tax.holders, dict) else ():
-        rates[join(f"{path}.holders", party)] = rate
+    if isinstance(tax.holders, dict):
+        for party, rate in tax.holders.items():
+            rates[join(f"{path}.holders", party)] = rate
     yield from _outside(rates, "a percentage", 0, 100)
     price = {f"{path}.issue_price": tax.issue_price}
     yield from _outside(price, "a price per 100", Decimal("0.0001"), 100_000)

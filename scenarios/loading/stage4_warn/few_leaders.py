@@ -31,7 +31,7 @@ def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
         if len(leaders) > committee.f:
             continue
         when = "after a planned change of the validators, " if planned.change else ""
-        fail = "these fail or censor" if leaders[1:] else "it fails or censors"
+        fail = "these fail or censor" if len(leaders) > 1 else "it fails or censors"
         yield AdviceText(
             f"consensus.leaders: {when}only {', '.join(leaders)} may lead, so no other validator "
             f"takes over if {fail}; list at least {committee.f + 1} of the {committee.n} "

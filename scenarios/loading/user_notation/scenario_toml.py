@@ -110,7 +110,8 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     if scenario.schedule is not None:
         steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
         document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
-    for _, step in placed_steps(document) if money else ():
-        if "body" in step and step["tx"] in BODIES:
-            step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
+    if money:
+        for _, step in placed_steps(document):
+            if "body" in step and step["tx"] in BODIES:
+                step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
     return document

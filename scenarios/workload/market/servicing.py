@@ -124,7 +124,10 @@ def _pending_trade(cycle: Cycle, lot: Lot, day: int) -> None:
         _around_payment(cycle, day + 1)
     deal.accept(cycle)
     _around_payment(cycle, day)
-    (deal.cancel if plan.one_in(5) else deal.settle)(cycle)
+    if plan.one_in(5):
+        deal.cancel(cycle)
+    else:
+        deal.settle(cycle)
 
 
 def _chain(cycle: Cycle, lot: Lot, day: int) -> None:

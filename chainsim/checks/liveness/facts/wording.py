@@ -121,7 +121,7 @@ class Wording:
             end_us = max(period.until_us or 0 for period in periods)
             end = f" to {self._at(end_us)}" if end_us else ""
             when = f"from {self._at(periods[0].from_us)}{end}"
-            count = f"{len(periods)} times" if periods[1:] else ""
+            count = f"{len(periods)} times" if len(periods) > 1 else ""
             listed.append(" ".join(filter(None, (kind, nodes and f"({nodes})", count, when))))
         return "; ".join(listed)
 
@@ -177,7 +177,7 @@ class Wording:
         losses = _grouped((last.missed, last.sender) for last in messages if last.missed)
         clauses = []
         for missed, senders in losses.items():
-            whose = f"that of {names(sorted(senders))}" if messages[1:] else "it"
+            whose = f"that of {names(sorted(senders))}" if len(messages) > 1 else "it"
             clauses.append(f"{whose} never reached {names(missed)}")
         yield from _limited(clauses)
         yield messages[0].content
@@ -276,7 +276,8 @@ def _limited(lines: list[str]) -> tuple[str, ...]:
 
 def _latest(times: Iterable[str]) -> str:
     listed = list(times)
-    more = f" and {plural(len(listed) - MAX_TIMES, 'time')} before" if listed[MAX_TIMES:] else ""
+    omitted = len(listed) - MAX_TIMES
+    more = f" and {plural(omitted, 'time')} before" if omitted > 0 else ""
     return ", ".join(listed[-MAX_TIMES:]) + more
 
 

@@ -92,7 +92,7 @@ class MarketReader:
         # Unless days take 24 hours, the chart treats the whole run as one day.
         day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
         self._currency = self._valuation.home
-        if simulation.genesis.currencies[1:]:
+        if len(simulation.genesis.currencies) > 1:
             planned = measurement.settlements.read(requests, is_idle=False)
             self._currency = planned.sole_currency or self._currency
         self._days: Final = Days(day_us, self._currency, is_short=info.is_short)

@@ -129,11 +129,12 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
     # Each observer may start late, and has up to two outages.
     faults: list[Fault] = []
     for kind, nodes in ("observer", followers), ("light-observer", light_observers):
-        for node in nodes(scenario) if kinds else ():
-            if "late-start" in drawn_kinds(draw.model) and stream.chance(LATE_CHANCE):
-                faults.append(LateStart(node=node.id, at=draw.cast.busy_us + draw.length_us()))
-            for _ in range(stream.below(3)):
-                faults += _outage(draw, stream.pick(kinds), kind, (node.id,))
+        if kinds:
+            for node in nodes(scenario):
+                if "late-start" in drawn_kinds(draw.model) and stream.chance(LATE_CHANCE):
+                    faults.append(LateStart(node=node.id, at=draw.cast.busy_us + draw.length_us()))
+                for _ in range(stream.below(3)):
+                    faults += _outage(draw, stream.pick(kinds), kind, (node.id,))
     clients = honest_clients(base)
     if kinds and clients and stream.chance(odds * CLIENT_CHANCE):
         for _ in range(stream.between(1, 3)):
@@ -166,11 +167,12 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
         # Alter deeply nested fields, because only those reach the code that verifies a proof.
         changes = [name for name in changes_of(stream.pick(_LIGHT_PROOFS)) if name.count(".") > 1]
         some = tuple(stream.sample(changes, FORGED_COPIES))
-        for node in dict.fromkeys(forgers) if some else ():
-            to = (added[-1].id,)
-            faults.append(
-                ByzantineFault(node=node, behaviour="wrong-field", changes=some, receivers=to)
-            )
+        if some:
+            for node in dict.fromkeys(forgers):
+                to = (added[-1].id,)
+                faults.append(
+                    ByzantineFault(node=node, behaviour="wrong-field", changes=some, receivers=to)
+                )
     faults.append(_drop_honest_proofs(draw, forgers, tuple(node.id for node in added)))
     observers = (*scenario.observers, *added)
     return replace(scenario, observers=observers, faults=(*scenario.faults, *faults))
@@ -253,7 +255,9 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
         byzantine[draw.make_byzantine()["node"]] = None
     if has_light and byzantine and "mangle" in drawn_kinds(draw.model) and stream.chance(PPM // 2):
         faults.append(_drop_honest_proofs(draw, byzantine, lights))
-    for node in byzantine if has_light or draw.changes else ():
+    if not (has_light or draw.changes):
+        return faults
+    for node in byzantine:
         # A validator that is caught is not asked again, so each forges one type of message.
         kind = stream.pick(types)
         if "false-proofs" in known and has_light and stream.chance(PPM * 2 // 3):

@@ -125,8 +125,9 @@ class Conditions:
         """If the ledger would refuse the step for lack of today's price or exchange rate, an
         attestation or cash, return a transaction that supplies it. Otherwise return None."""
         day, code, pick = self._state.get(kinds.DAY), self._effect.code, self._plan.stream.between
-        for kind, *names in reversed(self._effect.entries) if day else ():
-            assert day
+        if not day:
+            return None
+        for kind, *names in reversed(self._effect.entries):
             if code == codes.E_FX_STALE and kind == kinds.PRICE:
                 price = tx.PriceFixing(date=day.date, metal=names[0], price_e4=pick(10**9, 10**10))
                 return Draft(self._sbp, price)

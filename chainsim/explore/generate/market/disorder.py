@@ -194,7 +194,8 @@ def _obstacles(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple
     """Yield (round, transaction) for restrictions on traders or the issuer, and their ends."""
     people = plan.participants
     # The issuer is the ministry of finance (``mof``), if it has an account.
-    issuers = [Trader(people.mof, "mof", people.treasury, people.treasury)] * bool(people.treasury)
+    issuer = Trader(people.mof, "mof", people.treasury, people.treasury)
+    issuers = [issuer] if people.treasury else []
     for _ in range(disorder.obstacles if people.traders else 0):
         at = stream.below(len(plan.rounds))
         impose, lift = obstacle(plan, stream.pick((*people.traders, *issuers)))

@@ -167,7 +167,8 @@ class Obstructor:
         """Decide at random whether to test a case: once in ``odds`` times at first, and less often
         with each test of it in this run."""
         is_due = self._plan.one_in(odds * (1 + self._seen[case]) ** 2)
-        self._seen[case] += is_due
+        if is_due:
+            self._seen[case] += 1
         return is_due
 
     def _attempt(self, step: Submission | None) -> Blocks:

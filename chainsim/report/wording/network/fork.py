@@ -146,7 +146,8 @@ def _money_in_doubt(fork: Fork, name: Name) -> Iterator[str]:
         yield f"{amount} of {account} was spent twice, in different payments on the branches"
     owners = few_names((balance.owner or balance.account for balance in balances), name)
     yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
-    largest = f"; these are the {spelled(MAX_BALANCES)} largest" if balances[MAX_BALANCES:] else ""
+    has_more = len(balances) > MAX_BALANCES
+    largest = f"; these are the {spelled(MAX_BALANCES)} largest" if has_more else ""
     yield f"the branches disagree on {plural(len(balances), 'balance')} {when}{largest}"
 
 

@@ -61,7 +61,7 @@ def stranded_by_faults(summary: RunSummary, names: Names) -> str:
         f"{holdings(firm.holdings, summary)} stranded at {names.party(firm.custodian)}"
         for firm in firms
     ]
-    licences = "licences are" if firms[1:] else "licence is"
+    licences = "licences are" if len(firms) > 1 else "licence is"
     clause = f"the faults left {listed(first_few(places))}, whose {licences} not in force"
     return clause if firms else ""
 
@@ -75,6 +75,6 @@ def stranded(summary: RunSummary, names: Names) -> list[str]:
             owners = f"{plural(firm.customers, 'customer')} had {holdings(firm.holdings, summary)}"
             place = f"stranded at {names.party(firm.custodian)}, whose licence was not in force"
             clauses.append(f"at the end{branch}, {owners} {place}")
-    if clauses[MAX_NAMED:]:
+    if len(clauses) > MAX_NAMED:
         clauses[MAX_NAMED:] = ["the table of business events has the other firms"]
     return clauses

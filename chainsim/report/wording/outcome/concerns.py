@@ -136,7 +136,7 @@ def _censorship(faults: Sequence[FaultLine]) -> Phrase:
 
 def business_wait(parties: Sequence[Unserved]) -> str:
     """Returns a clause on the longest wait of these parties, to follow their names."""
-    business = "their business" if parties[1:] else "its business"
+    business = "their business" if len(parties) > 1 else "its business"
     length = long_duration(max(party.longest_wait_us for party in parties))
     if all(party.still_waits for party in parties):
         return f"{business} had waited up to {length} when the run ended"

@@ -132,7 +132,7 @@ def lag(
             node for node in following if node.lag(nodes) >= MIN_LAG and not node.standing
         ]:
             last = min(behind, key=lambda node: node.height)
-            others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
+            others = f" ({plural(len(behind) - 1, 'other')} behind too)" if len(behind) > 1 else ""
             yield f"{kind}{last.id} ends {last.lag(nodes):,} blocks behind{others}"
 
 
@@ -142,6 +142,6 @@ def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
         uses = [use for use in resources if use.resource == resource and use.saturated_us]
         if uses:
             worst = max(uses, key=lambda use: use.saturated_us)
-            others = f" (also at {plural(len(uses) - 1, 'other node')})" if uses[1:] else ""
+            others = f" (also at {plural(len(uses) - 1, 'other node')})" if len(uses) > 1 else ""
             length = long_duration(worst.saturated_us)
             yield f"the {label} of {worst.node} was saturated for {length}{others}"

@@ -72,15 +72,15 @@ def scaled(part: Sum, unit: Scale) -> str:
     """Format the value of some rows for a table that states its scale."""
     if part.unknown == part.count:
         return "unknown" if part else "none"
-    return "at least " * bool(part.unknown) + unit.number(part.value)
+    return ("at least " if part.unknown else "") + unit.number(part.value)
 
 
 def value(summary: Settlements, part: Sum, asset: str, *, is_exact: bool = True) -> str:
     """Format the value of some rows, which may be partly unknown."""
     if part and part.unknown == part.count:
         return f"an unknown amount of {asset}"
-    text = (money if is_exact else rounded)(summary, part.value, asset)
-    return "at least " * bool(part.unknown) + text
+    text = money(summary, part.value, asset) if is_exact else rounded(summary, part.value, asset)
+    return f"at least {text}" if part.unknown else text
 
 
 def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
@@ -135,7 +135,7 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         series = first_few(total.series for total in totals if total.outcome == "unsold")
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return attributed(summary, f"{words} (face value) stayed unsold", "failed")
-    verb = "failed to settle" + " or stayed unsold" * bool(unsold)
+    verb = "failed to settle or stayed unsold" if unsold else "failed to settle"
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     if failures and all(setback.order for setback in failures):
         verb = "was blocked by an order only with the faults"
@@ -356,8 +356,9 @@ def missed_bids(summary: Settlements) -> str:
     """Returns a phrase on the bids and purchase orders that missed their sale, or else ""."""
     orders = summary.missed_orders or 0
     bids = summary.missed_bids - orders
-    phrases = [f"{plural(bids, 'bid')} that would have won missed the auction"] * bool(bids)
-    phrases += [f"{plural(orders, 'order')} missed an offer that others filled"] * bool(orders)
+    phrases = [f"{plural(bids, 'bid')} that would have won missed the auction"] if bids else []
+    if orders:
+        phrases.append(f"{plural(orders, 'order')} missed an offer that others filled")
     return " and ".join(phrases)
 
 
@@ -376,7 +377,8 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
         key=lambda cost: (cost.party in gainers, cost.asset in changes.units, cost.difference > 0)
     )
     words = [difference(changes, cost) for cost in costs if cost.party == costs[0].party]
-    words[MAX_ASSETS:] = ["other differences"] * bool(words[MAX_ASSETS:])
+    if len(words) > MAX_ASSETS:
+        words[MAX_ASSETS:] = ["other differences"]
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
 

@@ -109,7 +109,7 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         losses.append((is_anyway, is_commodity, phrase))
 
     if money.escapes:
-        clause = wording.escaped(money) if money.escapes[1:] else next(cost.escapes(story))
+        clause = wording.escaped(money) if len(money.escapes) > 1 else next(cost.escapes(story))
         add(Phrase("escaped", clause), money.escapes)
     topics = story.outcome.concerns
     is_only_default = wording.defaulted(money) and wording.is_only_default(money)

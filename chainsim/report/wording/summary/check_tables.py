@@ -58,8 +58,10 @@ def expectation_table(summary: RunSummary) -> Table:
     rows: list[tuple[Cell | str, ...]] = []
     passed_steps = 0
     verbs = 0
-    for line in summary.expectations if summary.ended != "interrupted" else ():
-        verbs += line.subject == "verb"
+    expectations = () if summary.ended == "interrupted" else summary.expectations
+    for line in expectations:
+        if line.subject == "verb":
+            verbs += 1
         is_surplus = line.subject == "verb" and line.asked and verbs > MAX_VERBS
         if line.is_met and (line.subject == "step" or is_surplus):
             passed_steps += 1

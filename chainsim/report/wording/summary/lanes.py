@@ -245,7 +245,7 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
         words = f"first at {start}, last at {clock_time(summary, until_us, from_us)}"
     else:
         words = f"{start} to {clock_time(summary, until_us, from_us)}"
-    return f"{times(len(periods))} within {words}" if periods[1:] else words
+    return f"{times(len(periods))} within {words}" if len(periods) > 1 else words
 
 
 def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:

@@ -190,9 +190,10 @@ def figures(
     # A refusal only shows that a rule worked, so it comes after warnings and proofs of cheating.
     yield from _limit_refusals(summary)
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
-    for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
-        text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
-        yield Row("untested", f"{text}: {fault.no_effect}", Topic.WARNING, "warning")
+    if "idle-faults" in outcome_of(summary).concerns:
+        for fault in idle_faults(summary):
+            text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
+            yield Row("untested", f"{text}: {fault.no_effect}", Topic.WARNING, "warning")
     for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
         if sale.compared:
             share = f"{sale.compared - sale.differing} of {sale.compared}"

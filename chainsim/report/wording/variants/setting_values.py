@@ -100,7 +100,7 @@ class ValueWords:
         singular, several = "entry", "entries"
         if name := entry_noun(field_of(path)):
             singular, several = name, field_of(path)
-        count = f"{len(entries):,} {several if entries[1:] else singular}"
+        count = f"{len(entries):,} {several if len(entries) > 1 else singular}"
         differing = []
         for entry in entries:
             if not rivals or any(entry not in rival for rival in rivals):

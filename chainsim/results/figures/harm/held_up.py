@@ -164,7 +164,9 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
             continue
         business = business_of(row, 0)
         debts.setdefault(business, 0)
-        for account, minor in row.amounts.items() if row.is_owed else ():
+        if not row.is_owed:
+            continue
+        for account, minor in row.amounts.items():
             twin = row.comparisons.get(account)
             if minor is None:
                 unknown.add(business)

@@ -71,7 +71,8 @@ def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
     """Yields a fault's period, cut short for the nodes that a ``restart`` fault brought back from a
     crash or power loss. Nodes that come back at different times get separate lines."""
     by_end: dict[int | None, list[str]] = {}
-    for node in line.nodes if line.kind in ("crash", "power-loss") else ():
+    stopped_nodes = line.nodes if line.kind in ("crash", "power-loss") else ()
+    for node in stopped_nodes:
         stops, down_us = history.stops.get(node, ()), line.from_us
         if line.kind == "power-loss":
             # A power loss strikes only at the node's next disk write, if there is one. Its start is
@@ -184,7 +185,9 @@ def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
 
 def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
     """Returns the validators that refused to sign a removal, if the ledger rejected it for that."""
-    for row in requests.planned if removal.nothing else ():
+    if not removal.nothing:
+        return ()
+    for row in requests.planned:
         step = row.plan if row.chain_code == E_QUORUM else None
         if step and step.opposition and removed_by(step.operation) in removal.nodes:
             return step.opposition.refusers

@@ -47,10 +47,11 @@ def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
     tables = result.measures.tables
     ids = {row.plan.verb.id for row in tables.requests.planned if row.plan and row.plan.verb}
     only_verbs: dict[VerbBusiness, bool] = {}  # group -> whether all its settlements are of verbs
-    for row in tables.settlements.rows if ids else ():
-        key = VerbBusiness(row.kind, row.series)
-        is_verb = row.reference in ids or bool(verb_of(row.plan.origin))
-        only_verbs[key] = only_verbs.get(key, True) and is_verb
+    if ids:
+        for row in tables.settlements.rows:
+            key = VerbBusiness(row.kind, row.series)
+            is_verb = row.reference in ids or bool(verb_of(row.plan.origin))
+            only_verbs[key] = only_verbs.get(key, True) and is_verb
     # A group is mixed if, say, a workload auctions a series that a verb also issues. The verb's own
     # part then becomes a separate group, identified by its reference.
     for total in result.money.details.totals:

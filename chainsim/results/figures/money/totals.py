@@ -137,7 +137,7 @@ def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
     for entry in entries:
         for part in entry.parts:
             is_shared = part in ("late_anyway", "failed_anyway")
-            values[part].append(entry.value and entry.value - is_shared * entry.harm)
+            values[part].append(entry.value and entry.value - (entry.harm if is_shared else 0))
     delays_us = (entry.row.delay_us or 0 for entry in entries if entry.row.is_delayed)
     line = Line(asset=asset, party=party, longest_delay_us=max(delays_us, default=0))
     return replace(line, **{part: Sum.of(amounts) for part, amounts in values.items()})

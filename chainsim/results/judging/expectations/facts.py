@@ -111,9 +111,10 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         applies to steps that are under way, and that belong to a verb or state an expected result
         code."""
         ahead = set(self.ahead)
-        for row in self.requests.open if self.requests and self.is_mid_run else ():
-            if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
-                ahead.add(row.type)
+        if self.requests and self.is_mid_run:
+            for row in self.requests.open:
+                if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
+                    ahead.add(row.type)
         return msgspec.structs.replace(self, ahead=frozenset(ahead))
 
     def unless_early(self, expectation: ExpectationLine) -> ExpectationLine:

@@ -94,7 +94,9 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def _held_steps(scenario: Scenario, facts: Facts) -> Iterator[Submission]:
     """The steps of scripts that were due, but had to wait before their clients got them."""
-    for row in facts.requests.rows if facts.requests else ():
+    if not facts.requests:
+        return
+    for row in facts.requests.rows:
         is_scripted = row.workload is not None and type(scenario.workload[row.workload]) is Script
         if row.plan and is_scripted and row.offered_us != row.due_us:
             yield row.plan

@@ -165,6 +165,7 @@ class Overtakes:
 def _changes(row: RequestRow) -> Counter[Holding]:
     """The net change that a step made to each holding, whether free, reserved or frozen."""
     changes = Counter[Holding]()
-    for posting in row.receipt.postings if row.receipt else ():
-        changes[posting.account, posting.asset] += posting.delta
+    if row.receipt:
+        for posting in row.receipt.postings:
+            changes[posting.account, posting.asset] += posting.delta
     return changes

@@ -327,9 +327,10 @@ def read_requests(
                 row.refused_us, row.reason = dropped.at_us, dropped.code
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
-    for row in due if planned else ():
-        if row.is_superseded and row.step is not None:
-            row.plan = rows[log.steps[row.step]].plan
+    if planned:
+        for row in due:
+            if row.is_superseded and row.step is not None:
+                row.plan = rows[log.steps[row.step]].plan
     due.sort(key=attrgetter("due_us"))
     set_starts(planned, due, log.seated_us, service.spans(*OUTAGE_STATES), tolerance_us)
     clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))

@@ -37,9 +37,10 @@ class Verbs:
         self._seats: Final = requests.seats
         self._leftovers: Final = requests.leftovers
         self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
-        for row in requests.rows if self.steps else ():
-            if row.cleans_up is not None:
-                self._clean_up[row.cleans_up].append(row)
+        if self.steps:
+            for row in requests.rows:
+                if row.cleans_up is not None:
+                    self._clean_up[row.cleans_up].append(row)
 
     def outcome(self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt]) -> VerbOutcome:
         """The outcome of a verb, given the receipts by sender and request number."""

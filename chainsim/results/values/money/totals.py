@@ -442,7 +442,7 @@ def of_obligations(owed: Obligations) -> Settlements:
         add(
             total.currency,
             total.outcome,
-            Sum(total.count, total.amount or 0, total.count * (total.amount is None)),
+            Sum(total.count, total.amount or 0, total.count if total.amount is None else 0),
         )
     for outcome, count in unlisted.items():  # the summary kept only so many totals
         if count > 0 and sums:

@@ -191,7 +191,7 @@ class Outage(msgspec.Struct, frozen=True):
         times_us = Counter[str]()
         causal = [period for period in self.periods if not period.reason.timeout_us] or self.periods
         for period in causal:
-            times_us[period.cause] += period.length_us * (period.state == state)
+            times_us[period.cause] += period.length_us if period.state == state else 0
         length_us = times_us.total()
         main = {cause for cause, us in times_us.items() if us >= BRIEF_US or 10 * us >= length_us}
         periods = (

@@ -102,7 +102,9 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
         groups: dict[str, list[str]] = {}
         for node, state in zip(self.nodes, self.states, strict=False):
             groups.setdefault(state, []).append(node)
-        parts = [f"{names(ids)} {several if ids[1:] else one} {how}" for how, ids in groups.items()]
+        parts = [
+            f"{names(ids)} {several if len(ids) > 1 else one} {how}" for how, ids in groups.items()
+        ]
         # Leave out "links were cut" if the nodes' states already say that they were cut off.
         if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
             template = _VERB.sub(r"\2" if is_over else r"\1", TEMPLATES.get(self.kind, ""))
@@ -112,7 +114,9 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
         if self.elections:
             failed = f"{plural(self.elections, 'election')} failed"
             leaderless = f"{plural(self.elections, 'term')} passed without an honest leader"
-            text += ", and " * bool(text) + (failed if self.outlasted_us else leaderless)
+            if text:
+                text += ", and "
+            text += failed if self.outlasted_us else leaderless
         if self.outlasted_us:
             text += " because" if self.elections else " while"
             text += f" fsyncs outlast the time-out of {seconds(self.outlasted_us)}"

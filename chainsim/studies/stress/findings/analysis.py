@@ -235,12 +235,13 @@ class Analysis:
             worst_runs.setdefault(self.target(row), row)
         # With several samples, find the most critical target of each.
         critical: dict[str, str | None] = {}
-        for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
-            sample = quoted(self.ranking, rows, asset)
-            # If runs are ranked by hold-up, the top one may be too brief to matter. `hold_up` is
-            # the largest one that lasts.
-            worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
-            critical[self._sample(rows[0])] = self.target(worst) if worst else None
+        if self._scope.samples > 1:
+            for rows in by_sample(self.ranking, self.rows):
+                sample = quoted(self.ranking, rows, asset)
+                # If runs are ranked by hold-up, the top one may be too brief to matter. `hold_up`
+                # is the largest one that lasts.
+                worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
+                critical[self._sample(rows[0])] = self.target(worst) if worst else None
         return Section(
             asset=asset or next(iter(self.rows[0].money.assets), ""),
             worst=self._optional(quoted_runs.worst, asset),

@@ -75,7 +75,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         yield Note("good", "Where a payment never settled, extra liquidity is a lower bound (>=).")
     if rates := {code: rate for impact in impacts for code, rate in impact.per_usd_e4.items()}:
         yield Note("good", f"In all amounts, {wording.conversion(rates)}.")
-    if ranking.assets[1:]:
+    if len(ranking.assets) > 1:
         yield Note(
             "good", "Each asset has its own order, because the scenario states no rate for it."
         )
@@ -104,7 +104,9 @@ def _overnight(ranking: Ranking) -> Iterator[Note]:
         largest, worst = max(debts, key=lambda pair: (pair[0], not pair[1].is_screened))
         if largest:
             runs = plural(sum(debt > 0 for debt, _ in debts), "run")
-            amount = "an estimated " * worst.is_screened + worst.money.spoken(largest, asset)
+            amount = worst.money.spoken(largest, asset)
+            if worst.is_screened:
+                amount = f"an estimated {amount}"
             text = f"Credit stayed overnight in {runs}: up to {amount}."
             if usual := sum(0 < debt <= _usual_debt(row, asset) for debt, row in debts):
                 text += f" In {usual:,} of them, no more stayed than without an outage."

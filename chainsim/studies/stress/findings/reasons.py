@@ -176,7 +176,7 @@ def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
     parties = absent_parties(behind_entry)
     failure = entry_failure(states, is_present=True)
     if len(parties) == len(absent_parties(setbacks)):
-        return f", because {'their' if parties[1:] else 'its'} {failure}"
+        return f", because {'their' if len(parties) > 1 else 'its'} {failure}"
     who = f"{len(parties):,} of them" if len(parties) > MAX_NAMES else listed(parties)
     return f"; for {who}, the {failure}"
 

@@ -188,7 +188,7 @@ def _other_halts(wording: Wording) -> Iterator[Statement]:
     if shorter := [name for name in halts_us if name not in longest]:
         length = long_duration(max(halts_us[name] for name in shorter))
         groups.append(
-            (shorter, f"all settlement for {'up to' if shorter[1:] else 'only'} {length}")
+            (shorter, f"all settlement for {'up to' if len(shorter) > 1 else 'only'} {length}")
         )
     clauses, details = [], []
     for names, what in groups:
@@ -215,7 +215,7 @@ def _failure(wording: Wording) -> Statement:
     summary = remark = ""
     if setbacks:
         summary, remark = reasons.of_failure(setbacks[0], wording.money, is_brief=True)
-    if setbacks[1:]:
+    if len(setbacks) > 1:
         summary = f"of this amount, {summary}"
 
     details: list[str] = []

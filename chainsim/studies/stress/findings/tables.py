@@ -222,7 +222,7 @@ class StressTables:
             )
         if any(map(self._may_harm, ranking.rows)):
             return f"The worst of {runs} by {ranking.metric.label}{self._unit}"
-        where = f"all {runs}" if ranking.rows[1:] else "the only run"
+        where = f"all {runs}" if len(ranking.rows) > 1 else "the only run"
         zero = f"{ranking.metric.label.capitalize()} is zero in {where}"
         return f"{zero}; the worst by the other figures{self._unit}"
 

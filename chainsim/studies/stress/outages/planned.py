@@ -78,7 +78,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         (start,) = self.starts
         assert isinstance(start, datetime), "a stress test has real days"
         target = f"faults[0].node={as_value(self.target[0])}"
-        if self.target[1:]:
+        if len(self.target) > 1:
             target = f"faults[0].nodes={inline(list(self.target))}"
         return target, f"faults[0].at={start.isoformat()}", *self.settings
 

@@ -81,7 +81,7 @@ class Design:
 
 
 def _clause(names: Sequence[str], singular_verb: str, plural_verb: str, rest: str) -> str:
-    return f"{listed(list(names))} {plural_verb if names[1:] else singular_verb} {rest}"
+    return f"{listed(list(names))} {plural_verb if len(names) > 1 else singular_verb} {rest}"
 
 
 def _brief(

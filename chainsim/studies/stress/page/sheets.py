@@ -151,7 +151,7 @@ def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
     """
     longest = max(recoveries, key=lambda recovery: (not recovery.is_over, recovery.longest_us))
     slowest = max(recoveries, key=lambda recovery: recovery.after_fault_us or -1)
-    stop = "the longest stop" if recoveries[1:] else "the stop"
+    stop = "the longest stop" if len(recoveries) > 1 else "the stop"
     at_least = "" if longest.is_over else "at least "
     recovery = slowest.after_fault
     if recovery and recoveries[1:]:

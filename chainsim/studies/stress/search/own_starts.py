@@ -256,7 +256,7 @@ def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]
     worst_us = max(tried_us, key=harms.__getitem__)
     place = tried_us.index(worst_us)
     low_us = tried_us[place - 1] if place else -1
-    high_us = tried_us[place + 1] if tried_us[place + 1 :] else starts[-1].at_us + 1
+    high_us = tried_us[place + 1] if place + 1 < len(tried_us) else starts[-1].at_us + 1
     near = [start for start in starts if low_us < start.at_us < high_us and start.at_us != worst_us]
     near.sort(key=lambda start: -start.weight)
     return [start.at_us for start in near[:NEIGHBOURS]]

@@ -141,10 +141,11 @@ class NodeInstance:
         # A codec remembers the classes that it encodes. Use a new one, so that inspecting a node
         # doesn't change the run's codec.
         codec = Codec(self._host.greeting.signers)
-        for name, value in vars(self.node).items() if hasattr(self, "node") else ():
-            if not hasattr(Node, name):
-                with suppress(TypeError, Oversized):  # leave out what can't be encoded
-                    state[name] = codec.encode(value, name)
+        if hasattr(self, "node"):
+            for name, value in vars(self.node).items():
+                if not hasattr(Node, name):
+                    with suppress(TypeError, Oversized):  # leave out what can't be encoded
+                        state[name] = codec.encode(value, name)
         return state
 
     def image(self) -> NodeImage | None:

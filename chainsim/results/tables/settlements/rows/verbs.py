@@ -48,7 +48,9 @@ class CleanedDeals:
         clean-up, for example if an allotment lapsed."""
         # A clean-up transaction names the position of the step whose failure it follows.
         positions = {row.cleans_up for row in requests.rows if row.cleans_up is not None}
-        for step in requests.planned if positions else ():
+        if not positions:
+            return
+        for step in requests.planned:
             if step.step not in positions or step.plan is None or step.plan.verb is None:
                 continue
             if step.step in requests.stops and not refuses_sale(step.type, step.code):
