@@ -352,7 +352,7 @@ class Client:
         """After a result, send the retransmissions that the rate limit had skipped, and the queued
         submissions that now fit into the window."""
         effects: list[Effect] = []
-        for request in self._retries.make_up():
+        for request in self._retries.take_skipped():
             effects += self._send_addressed(request) or self._send(request)
         effects += self._retries.end_back_off(now_us)
         effects += self._send_queued(now_us)

@@ -53,25 +53,23 @@ class Outstanding:
     __slots__ = (
         "answers",
         "due_us",
+        "first_due_us",
         "later",
-        "made_up",
         "request",
+        "resent_after_skip",
         "sent",
-        "since_us",
         "skipped",
         "views",
     )
 
     def __init__(self, request: Request, due_us: int) -> None:
         self.request = request
-        self.since_us = self.due_us = due_us
-        """``since_us`` is when the request's first time-out expires, and never changes. ``due_us``
-        is the time of the next retransmission."""
+        self.first_due_us = self.due_us = due_us
         self.sent = 1
         """The number of transmissions so far."""
-        self.skipped = self.made_up = False
-        """``skipped`` says that the rate limit suppressed the latest retransmission. ``made_up``
-        says that ``make_up`` has sent the request, which it does at most once."""
+        self.skipped = False
+        """Whether the rate limit suppressed the latest retransmission."""
+        self.resent_after_skip = False
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
@@ -85,9 +83,8 @@ class RetrySchedule:
     """Keeps the time at which each of a client's requests is due for retransmission.
 
     When the timer fires, the client calls ``take_due``, sends the requests that it gets, and calls
-    ``set_timer``. When a result arrives, it calls ``on_result``, ``make_up`` and ``end_back_off``.
-    Methods that return effects leave it to the caller to carry them out. All times are on the
-    client's monotonic clock.
+    ``set_timer``. When a result arrives, it calls ``on_result``, ``take_skipped`` and
+    ``end_back_off``. All times are on the client's monotonic clock.
     """
 
     def __init__(self, parameters: Parameters, outstanding: Mapping[int, Outstanding]) -> None:
@@ -95,20 +92,15 @@ class RetrySchedule:
         self.timeout_us: Final = parameters.request_timeout_us
         assert self.timeout_us > 0, "a client that never waits floods"
         self._max_retry_us: Final = max_retry_us(parameters)
-        # The interval grows in a long outage only if its maximum exceeds the doubled time-out.
         grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
-        self._growth_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
-        """How long an outage must last until the interval has reached its maximum."""
+        self._time_to_max_interval_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
         self._outstanding: Final = outstanding
         self.timer_due_us: int | None = None
-        self._highest_final = 0
-        """The highest number of a request that has its result; 0 before the first result."""
+        self._highest_answered_number = 0
         self._quiet_until_us = 0
         """Half a time-out after the latest result. Until then, retransmissions are put off."""
         self._next_repeat_us = 0
-        """When the rate limit allows the next retransmission."""
         self._has_skipped = self._has_backed_off = False
-        """Whether ``make_up`` and ``end_back_off``, respectively, may have something to do."""
         self._timer_delay_us = 0
         """How late the timer fired, the last time that the oldest request was due."""
 
@@ -117,26 +109,23 @@ class RetrySchedule:
         return self._fire_within(now_us, self.timeout_us)
 
     def on_result(self, number: int, now_us: int) -> None:
-        """Note that the request ``number`` has its result, which shows that the network works."""
-        self._highest_final = max(self._highest_final, number)
+        self._highest_answered_number = max(self._highest_answered_number, number)
         self._quiet_until_us = now_us + self.timeout_us // 2
 
-    def make_up(self) -> list[Request]:
-        """Return the requests whose retransmission the rate limit has skipped, so that the client
-        can send them now. Each request is returned at most once in its life."""
+    def take_skipped(self) -> list[Request]:
+        """Return the skipped requests for the client to send now, each at most once in its life."""
         if not self._has_skipped:
             return []
         self._has_skipped = False
         requests = []
         for pending in self._outstanding.values():
-            if pending.skipped and not pending.made_up:
-                pending.made_up = True
+            if pending.skipped and not pending.resent_after_skip:
+                pending.resent_after_skip = True
                 requests.append(pending.request)
         return requests
 
     def end_back_off(self, now_us: int) -> list[Effect]:
-        """Shorten the intervals that grew during a long outage, because a result has arrived. Each
-        request becomes due within the usual interval again."""
+        """Shorten the intervals that grew during a long outage, because a result has arrived."""
         if not self._has_backed_off:
             return []
         self._has_backed_off = False
@@ -146,7 +135,6 @@ class RetrySchedule:
         return self._fire_within(now_us, interval_us)
 
     def _fire_within(self, now_us: int, interval_us: int) -> list[Effect]:
-        """Set the timer to fire after ``interval_us``, unless it will fire by then anyway."""
         if self.timer_due_us is not None and self.timer_due_us <= now_us + interval_us:
             return []
         self.timer_due_us = now_us + interval_us
@@ -191,31 +179,27 @@ class RetrySchedule:
         """Apply the two limits to an overdue request. If a limit forbids retransmitting it now,
         give the request a later due time and return True."""
         number = pending.request.number
-        # A later request has its result, so this request or its replies were lost.
-        if number < self._highest_final:
+        is_lost = number < self._highest_answered_number
+        if is_lost:
             return False
-        # A result has just arrived, so this request's result may be on its way.
         if now_us < self._quiet_until_us:
             pending.due_us = self._quiet_until_us
             return True
-        # The rate limit spares each request's first retransmission, and the oldest request.
         if pending.sent == 1 or number == next(iter(self._outstanding)):
             return False
         interval_us = max(self.timeout_us << MAX_DOUBLINGS, self._long_interval_us(pending, now_us))
-        # The rate limit allows this retransmission, and then requires a pause. The pause is usually
-        # an eighth of the time-out. In a long outage, it grows along with the interval.
+        # The pause until the next repeat is usually an eighth of the time-out. In a long outage, it
+        # grows along with the interval.
         if now_us >= self._next_repeat_us:
             self._next_repeat_us = now_us + (interval_us >> MAX_DOUBLINGS) // REPEATS_PER_TIMEOUT
             return False
-        # The pause isn't over, so skip this retransmission.
         pending.skipped = self._has_skipped = True
         pending.due_us = now_us + interval_us
         return True
 
     def _long_interval_us(self, pending: Outstanding, now_us: int) -> int:
-        """Return the interval that suits the outage so far: 1/32 of the time for which the request
-        has been overdue without any result arriving, but at most ``max_retry_us``."""
-        silent_us = now_us - max(pending.since_us, self._quiet_until_us)
+        """Return the interval that suits the length of the outage so far."""
+        silent_us = now_us - max(pending.first_due_us, self._quiet_until_us)
         if silent_us // SILENCE_SHARE > self.timeout_us << MAX_DOUBLINGS:
             self._has_backed_off = True  # ``end_back_off`` must shorten the interval again
         return min(silent_us // SILENCE_SHARE, self._max_retry_us)
@@ -230,7 +214,7 @@ class RetrySchedule:
         """Tell the simulator that the client only repeats itself, and with which period. Return
         None while the interval may still grow."""
         # A request gets the longest interval only when it is next due, so allow two more intervals.
-        if self._silent_us(now_us) <= self._growth_us + 2 * self._max_retry_us:
+        if self._silent_us(now_us) <= self._time_to_max_interval_us + 2 * self._max_retry_us:
             return None
         # The simulator moves the clock only if this state stays the same for a whole period.
         state = [(number, len(pending.answers)) for number, pending in self._outstanding.items()]
@@ -248,11 +232,10 @@ class RetrySchedule:
             self.timer_due_us += moved_us
 
     def is_steady(self, now_us: int) -> bool:
-        """Whether all requests are repeated at the longest interval. Each must be past its second
-        retransmission or have been skipped, and the outage must have lasted long enough."""
+        """Whether all requests are repeated at the longest interval."""
         if not all(pending.sent > 2 or pending.skipped for pending in self._outstanding.values()):
             return False
-        return self._silent_us(now_us) > self._growth_us
+        return self._silent_us(now_us) > self._time_to_max_interval_us
 
     def repeat_until(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
         """Count the retransmissions that were due before ``now_us``, while the timer was stopped.
@@ -277,7 +260,6 @@ class RetrySchedule:
         return repeats, self.timer_due_us - now_us
 
     def _silent_us(self, now_us: int) -> int:
-        """The length of the outage so far. It counts from the newest request's first time-out, or
-        from the end of the pause after the latest result, whichever is later."""
-        since_us = max((pending.since_us for pending in self._outstanding.values()), default=0)
+        """The length of the outage so far."""
+        since_us = max((pending.first_due_us for pending in self._outstanding.values()), default=0)
         return now_us - max(since_us, self._quiet_until_us)

@@ -16,7 +16,7 @@ from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.metrics import METRICS
 
-BESIDE: Final = "expect.beside=undisturbed"
+WITH_BASELINE: Final = "expect.beside=undisturbed"
 """The override that asks for the comparison."""
 
 BaselineUse = Literal["own", "shared", "unread"]

@@ -8,6 +8,12 @@ lists what the replica must still know after a crash. Neither function changes t
 ``core`` is the replica's state, and a *slot* is its state for one sequence number. ``core.stable``
 is the sequence number of the stable checkpoint, and ``core.high`` is the high watermark.
 ``core.active`` is false during a view change; ``core.view`` is then the view being asked for.
+``core.suspect`` means that the replica's state differs from a quorum's.
+
+``current_view.began`` has the NEW-VIEW of the last view entered (None in view 0), and ``left`` has
+the replica's own VIEW-CHANGE during a view change. ``entrance.entries`` has, by sender, the pending
+NEW-VIEWs whose views the replica has yet to enter, including its own.
+
 Rule numbers refer to ``README.md``. The module ``common`` has the checks that QBFT uses too.
 """
 
@@ -32,8 +38,7 @@ from consensus.pbft.view_entrance import PendingNewView
 from consensus.records import AcceptedRecord
 from consensus.replica_state.promises import Promises
 
-_SLOTS_TRIED: Final = 4
-"""The number of slots whose COMMITs ``_false_evidence`` examines."""
+_EVIDENCE_SLOT_COUNT: Final = 4
 
 
 def promises(core: Core) -> Promises:
@@ -55,14 +60,12 @@ def promises(core: Core) -> Promises:
         if slot.certificate is not None:
             batch = slot.known_batch(slot.certificate.digest)
             locks[sequence] = slot.certificate.view, batch.digest if batch else None
-    # ``began`` has the NEW-VIEW of the last view entered; it is None in view 0. ``left`` has the
-    # replica's own VIEW-CHANGE while a view change is under way. Peers may need either one again.
     began, left = core.current_view.began, core.current_view.left
     if entered:
         votes.pop(("signed VIEW-CHANGE", 0), None)  # the view's NEW-VIEW replaces it
         if began is not None:
             votes["NEW-VIEW to resend", 0] = began.new_view.digest_bytes
-    # A new primary that has made its NEW-VIEW (kept in ``entries``) needn't resend its VIEW-CHANGE.
+    # A new primary that has made its NEW-VIEW needn't resend its VIEW-CHANGE.
     elif left is not None and core.id not in core.entrance.entries:
         votes["VIEW-CHANGE to resend", 0] = left.view_change.digest_bytes
     turn = 0, core.view, entered  # (block height, view, is entered); only QBFT uses the height
@@ -70,15 +73,10 @@ def promises(core: Core) -> Promises:
 
 
 def violations(core: Core, timers: Timers) -> Iterator[str]:
-    """Yield a description of each invariant that the replica breaks; nothing if all is well.
-
-    ``timers`` has the timers that are really running. An example of a description is "has a quorum
-    of COMMITs for slot 7 in view 0, which is not committed (rule 5)".
-    """
+    """Yield a description of each invariant that the replica breaks; nothing if all is well."""
     yield from common.violations(core, timers)
-    # Each timer that the replica believes to be running must really run. HELD wakes proposals that
-    # are dated in the future, BATCH ends the wait for a fuller batch, and REQUEST and NEW_VIEW are
-    # the time-outs that start a view change.
+    # HELD wakes proposals that are dated in the future, BATCH ends the wait for a fuller batch, and
+    # REQUEST and NEW_VIEW are the time-outs that start a view change.
     believed_running = {
         HELD: bool(core.normal._held),
         BATCH: core.proposer._batch_armed,
@@ -95,12 +93,10 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
             yield f"keeps slot {sequence} outside its window"
         if sequence > executed and slot.pre_prepare is not None:
             yield from _missed_steps(core, slot)
-    # The remaining checks are about messages to send, and so need a replica that may vote.
     if not core.may.sign:
         return
     if common.is_sampled(core):  # true only now and then, because this check is slow
         yield from _false_evidence(core)
-    # ``views.received`` has one VIEW-CHANGE for each replica that has asked for a new view.
     asked_views = [change.view for change in core.views.received.values()]
     if asked_views and sum(view > core.view for view in asked_views) > core.committee.f:
         yield "has not joined f+1 others that ask for a later view (rule 19)"
@@ -108,18 +104,15 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from _deadlines(core, timers)
         yield from _active_view(core, timers)
         return
-    # A view change is under way. Once a quorum asks for it, the replica must time the new primary.
     quorum, is_leader = core.committee.quorum, core.leader == core.id
     if sum(view >= core.view for view in asked_views) >= quorum and NEW_VIEW not in timers:
         yield f"has a quorum for view {core.view}, and no timer for it (rule 20)"
-    # The new primary must make its NEW-VIEW, which it keeps in ``entries`` until it has entered.
     if (
         is_leader
         and asked_views.count(core.view) >= quorum
         and core.id not in core.entrance.entries
     ):
         yield f"has a quorum for its own view {core.view}, and sent no NEW-VIEW (rule 14)"
-    # The replica must be ready to resend its own VIEW-CHANGE (``left``) to a peer that lacks it.
     if core.current_view.left is not None:
         yield from common.withheld(core, [core.current_view.left.view_change], core.catch_up.resend)
 
@@ -135,7 +128,6 @@ def _buffers(core: Core) -> Iterator[str]:
     for message in early:
         if core.active and message.view == core.view and message.sequence <= core.high:
             yield f"still buffers a {message.TYPE.upper()} of its view and window (rule 12)"
-    # ``entries`` has the NEW-VIEWs that the replica is still checking, by sender.
     for entry in core.entrance.entries.values():
         if entry.new_view.view < core.view or (entry.new_view.view == core.view and core.active):
             yield f"still examines the NEW-VIEW of the past view {entry.new_view.view} (rule 12)"
@@ -148,14 +140,16 @@ def _new_views(core: Core) -> Iterator[str]:
     fetch some of them. Meanwhile it must keep the NEW-VIEW. Once it has everything, it must enter
     the view and accept all the NEW-VIEW's proposals.
     """
-    # ``entries`` has the NEW-VIEWs that are kept. ``latest`` is the last to arrive, kept or not.
-    entries, latest = core.entrance.entries, core.entrance.offered
-    for entry in entries.values():
+    pending, last_received = core.entrance.entries, core.entrance.offered
+    for entry in pending.values():
         if _is_complete(core, entry):
             yield f"has all it needs for view {entry.new_view.view}, and has not entered (rule 15)"
-    if latest is not None and latest.sender not in entries and _is_acceptable(core, latest):
-        yield f"has dropped the valid NEW-VIEW of view {latest.view} (rule 15)"
-    # ``began`` has the NEW-VIEW with which the replica entered its view; it is None in view 0.
+    if (
+        last_received is not None
+        and last_received.sender not in pending
+        and _is_acceptable(core, last_received)
+    ):
+        yield f"has dropped the valid NEW-VIEW of view {last_received.view} (rule 15)"
     if core.active and core.current_view.began is not None:
         for proposal in core.current_view.began.new_view.pre_prepares:
             slot = core.slots.get(proposal.sequence)
@@ -181,22 +175,18 @@ def _is_complete(core: Core, entry: PendingNewView) -> bool:
     voters.update(entry.view_changes)
     if len(voters) < core.committee.quorum:
         return False
-    # Normally, a replica has the state at every checkpoint up to which it has executed. If its
-    # state differs from a quorum's (``suspect``), only its stable checkpoint counts.
-    reached = core.stable if core.suspect else max(core.stable, core.executed)
-    if any(change.stable > reached for change in voters.values()):
+    has_state_up_to = core.stable if core.suspect else max(core.stable, core.executed)
+    if any(change.stable > has_state_up_to for change in voters.values()):
         return False
     return all(_has_batch(core, entry, proposal) for proposal in entry.new_view.pre_prepares)
 
 
 def _has_batch(core: Core, entry: PendingNewView, proposal: PrePrepare) -> bool:
     """Whether the replica can be expected to have the batch for one proposal of a NEW-VIEW."""
-    # No batch is needed up to the stable checkpoint, or for a null proposal. ``entry.batches`` has
-    # the batches that were already fetched for this NEW-VIEW.
     if proposal.sequence <= core.stable or proposal.digest in (NULL_DIGEST, *entry.batches):
         return True
-    # Otherwise the slot may still hold the batch from an earlier view. A replica that is in the
-    # middle of executing a block (``running``) isn't yet expected to use it.
+    # The slot may still hold the batch from an earlier view. A replica that is in the middle of
+    # executing a block isn't yet expected to use it.
     slot = core.slots.get(proposal.sequence)
     if slot is None or slot.known_batch(proposal.digest) is None or core.execution.running:
         return False
@@ -207,11 +197,7 @@ def _has_batch(core: Core, entry: PendingNewView, proposal: PrePrepare) -> bool:
 
 
 def _is_acceptable(core: Core, new_view: NewView) -> bool:
-    """Whether a correct replica would have to keep ``new_view``.
-
-    The NEW-VIEW must be for a future view, and come from that view's primary. The replica must hold
-    a quorum of the VIEW-CHANGEs that it refers to, and these must lead to exactly its proposals.
-    """
+    """Whether a correct replica would have to keep ``new_view``."""
     view, committee = new_view.view, core.committee
     # ``uncovered`` is data that the signature doesn't cover; a replica ignores such a message.
     if view < core.view or (view == core.view and core.active) or new_view.uncovered:
@@ -257,12 +243,10 @@ def _false_evidence(core: Core) -> Iterator[str]:
     Anyone may submit two messages of a replica as proof that it misbehaved. ``common.framed``
     submits such pairs, and reports each pair that would be accepted as proof.
     """
-    # First, pair the replica's COMMITs with its VIEW-CHANGEs. These are in the NEW-VIEW of the last
-    # view entered (``began``), and in the record of a view change that is under way (``left``).
     began, left = core.current_view.began, core.current_view.left
     changes = (*(began.view_changes if began else ()), *([left.view_change] if left else ()))
     for change in (change for change in changes if change.sender == core.id):
-        for slot in islice(core.slots.values(), _SLOTS_TRIED):
+        for slot in islice(core.slots.values(), _EVIDENCE_SLOT_COUNT):
             votes = slot.decision.commits if slot.decision else slot.commits.votes.values()
             yield from common.framed(core, votes, change)
     # Then accuse its NEW-VIEW of being invalid, citing all its VIEW-CHANGEs or only the first. That
@@ -284,7 +268,6 @@ def _missed_steps(core: Core, slot: Slot) -> Iterator[str]:
     where = f"slot {slot.sequence} in view {proposal.view}"
     if slot.phase is Phase.PREPARED and support(slot.commits, proposal.digest) >= quorum:
         yield f"has a quorum of COMMITs for {where}, which is not committed (rule 5)"
-    # A replica whose state differs from a quorum's (``suspect``) needn't execute.
     if slot.decision is not None and slot.sequence == core.executed + 1 and not core.suspect:
         yield f"has decided the next {where}, and not executed it (rule 6)"
     if not core.active or not core.may.sign:
@@ -315,26 +298,20 @@ def _deadlines(core: Core, timers: Timers) -> Iterator[str]:
 
 
 def _active_view(core: Core, timers: Timers) -> Iterator[str]:
-    """Check that nothing can get stuck while no view change is under way.
-
-    An idle primary with work must propose. No request may be forgotten. A peer that has missed one
-    of this replica's votes must be able to get it again.
-    """
+    """Check that nothing can get stuck while no view change is under way."""
     slots = [slot for slot in core.slots.values() if slot.pre_prepare is not None]
     in_flight = [slot for slot in slots if slot.sequence > core.executed]
-    # Work is a waiting request, or an empty block that is needed before the validators change.
     has_work = len(core.pool) or core.membership.must_fill
     is_free = not in_flight and core.proposer._next <= core.high
     # The primary may wait for a fuller batch (BATCH), or for its CPU to finish a block (PACE).
     if core.leader == core.id and has_work and is_free and not (BATCH in timers or PACE in timers):
         yield "is the primary with work and a free slot, and doesn't propose (rule 7)"
     # A request that the pool marks as proposed won't be picked again, so it must be in a slot.
-    # That can be checked only until a new checkpoint discards slots. So the stable checkpoint must
-    # still be the one from which the view's NEW-VIEW (``began``) started.
+    # That can be checked only until a checkpoint after the view's start discards slots.
     began = core.current_view.began
     if began is not None and core.stable == max(change.stable for change in began.view_changes):
         yield from common.stranded(core, (slot.pre_prepare for slot in slots))
-    # Collect the replica's own messages for unexecuted slots; None is a vote that it hasn't cast.
+    # A peer that has missed one of the replica's messages must be able to get it again.
     sent: list[Message | None] = []
     for slot in in_flight:
         sent += slot.prepares.votes.get(core.position), slot.commits.votes.get(core.position)

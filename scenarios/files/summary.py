@@ -85,7 +85,6 @@ class FileSummary(msgspec.Struct, kw_only=True):
     decimals: dict[str, int] = {}
     """Token -> its number of decimal places, which is needed to print its amounts."""
     warnings: list[str] = []
-    """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     recommendations: list[str] = []
     """Advice on the file. The loader prints it after this summary, and it counts as no warning."""
     cautions: dict[str, tuple[date, ...]] = {}
@@ -127,40 +126,32 @@ class FileSummary(msgspec.Struct, kw_only=True):
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already.
 
-        These warnings reach ``Run.warnings`` in the Python API, and users' programs test that list.
-        A new warning about a file that an earlier release accepted could break such a program. Use
+        Users' programs test the list ``Run.warnings``, which includes these warnings. A new warning
+        about a file that an earlier release accepted could break such a program. Use
         ``recommend`` for such a remark.
         """
         if text not in self.warnings:
             self.warnings.append(text)
 
     def recommend(self, text: str) -> None:
-        """Add advice on the file, unless it is there already."""
         if text not in self.recommendations:
             self.recommendations.append(text)
 
     def propose(self, proposal: Proposal) -> None:
-        """Add a proposal, unless it is there already."""
         if proposal not in self.proposals:
             self.proposals.append(proposal)
 
     def note(self, text: str) -> None:
-        """Add a note, unless it is there already."""
         if text not in self.notes:
             self.notes.append(text)
 
     def caution(self, text: str, days: Iterable[date] = ()) -> None:
-        """Add a remark to the summary, and have it printed before each run that it concerns.
-
-        A caution about a holiday passes that date in ``days``, and is printed only for runs that
-        include the date. A caution without ``days`` is printed for every run.
-        """
+        """Add a caution for the runs that include one of ``days``, or else for every run."""
         self.note(f"warning: {text}")
         self.cautions[text] = tuple(days)
 
     def warnings_between(self, first: date, last: date) -> list[str]:
-        """Return the remarks to print before a run from the date ``first`` to the date ``last``:
-        the cautions that concern this run, and all warnings. Each starts with the file's name."""
+        """Return all warnings, and the cautions that concern a run from ``first`` to ``last``."""
         cautions = (
             text
             for text, days in self.cautions.items()
@@ -195,14 +186,10 @@ class FileSummary(msgspec.Struct, kw_only=True):
             for asset, total in totals.items()
         )
 
-    def count_as_hidden(self, before: dict[str, int]) -> None:
-        """Record that the row which was just read is hidden in the spreadsheet.
-
-        ``before`` is a copy of ``totals`` from before that row. The difference is therefore the
-        row's own amounts, which are added to ``hidden_totals``.
-        """
+    def count_as_hidden(self, totals_before_row: dict[str, int]) -> None:
+        """Add the row that was just read to ``hidden_totals``."""
         for asset, total in self.totals.items():
-            if change := total - before.get(asset, 0):
+            if change := total - totals_before_row.get(asset, 0):
                 self.hidden_totals[asset] = self.hidden_totals.get(asset, 0) + change
 
 

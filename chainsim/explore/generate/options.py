@@ -39,18 +39,13 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.qbft_spec import Qbft
 
-CHANCE: Final = 300_000
-"""Probability (ppm) that a scenario gets random QBFT options at all."""
-OPTION_CHANCE: Final = PPM // 3
-"""Probability (ppm), in such a scenario, that any one option departs from its default."""
+QBFT_OPTIONS_CHANCE: Final = 300_000
+NON_DEFAULT_CHANCE: Final = PPM // 3
 MAX_GOSSIPING: Final = 5
-"""The most validators with which ``gossip`` may be turned on. Each validator then relays every
-message, which multiplies the cost of a run by the number of validators."""
-MAX_EMPTY_TIMEOUTS: Final = 2_000
-"""The longest run, measured in time-outs, in which empty blocks may be turned on. They make idle
-time slow to simulate."""
+"""With ``gossip``, each validator relays every message, which multiplies the cost of a run."""
+MAX_TIMEOUTS_WITH_EMPTY_BLOCKS: Final = 2_000
+"""Empty blocks make idle time slow to simulate, so a run of more time-outs gets none."""
 REAL_SIGNATURES_CHANCE: Final = 20_000
-"""Probability (ppm) that a scenario signs with Ed25519 instead of the much faster keyed hash."""
 
 
 def why_rules_stay(scenario: Scenario) -> str | None:
@@ -72,32 +67,31 @@ def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
     ``model`` is the scenario's ``[explore]`` table, which says what kinds of fault may be added.
     """
     stream = Stream(scenario.seed, "explore/rules")
-    if not declared(scenario).qbft_rules or why_rules_stay(scenario) or not stream.chance(CHANCE):
+    if (
+        not declared(scenario).qbft_rules
+        or why_rules_stay(scenario)
+        or not stream.chance(QBFT_OPTIONS_CHANCE)
+    ):
         return scenario
-    # First draw the options that matter in any run.
     scenario = _with_everyday_options(scenario, stream)
     draw = Draw(Stream(scenario.seed, "explore/rules-with-faults"), cast_of(scenario), model)
     faults = _restart_without_votes(draw, scenario)
-    # Then draw the options that matter only in a rare situation. Each function returns the scenario
-    # with its option set, and the faults that create that situation.
+    # These options matter only in a rare situation, so each comes with faults that create it.
     for set_option in (_no_late_commits, _round_cap, _build_limit, _preexecution, _clock_lead):
-        if draw.stream.chance(OPTION_CHANCE):
+        if draw.stream.chance(NON_DEFAULT_CHANCE):
             scenario, option_faults = set_option(draw, scenario)
             faults += option_faults
-    # Keep only the kinds of fault that ``model`` allows. ``with_faults`` also drops any fault that
-    # would make more validators faulty than the protocol tolerates.
+    # ``with_faults`` drops any fault that would make more validators faulty than is tolerated.
     allowed = (*drawn_kinds(model), *rare_kinds(model))
     return with_faults(scenario, [fault for fault in faults if fault.kind in allowed])
 
 
 def _with_everyday_options(scenario: Scenario, stream: Stream) -> Scenario:
-    """Return the scenario with random values for the options that ordinary runs exercise."""
-    # Each flag says whether one option departs from its default, in the order of ``rules`` below.
     joins_late, forgets, strict, fixed_timeout, no_flow_control, gossip, sends_once, empty = (
-        stream.chance(OPTION_CHANCE) for _ in range(8)
+        stream.chance(NON_DEFAULT_CHANCE) for _ in range(8)
     )
     cast = cast_of(scenario)
-    empty = empty and scenario.duration <= MAX_EMPTY_TIMEOUTS * cast.timeout_us
+    empty = empty and scenario.duration <= MAX_TIMEOUTS_WITH_EMPTY_BLOCKS * cast.timeout_us
     rules = Qbft(
         early_round_change=not joins_late,
         remember_round=not (forgets and _may_forget_votes(scenario)),
@@ -125,21 +119,16 @@ def _may_forget_votes(scenario: Scenario) -> bool:
 
 
 def _with_options(scenario: Scenario, **options: int) -> Scenario:
-    """Return the scenario with these ``[consensus.qbft]`` options set, and the others kept."""
     rules = replace(scenario.consensus.qbft or Qbft(), **options)
     return replace(scenario, consensus=replace(scenario.consensus, qbft=rules))
 
 
 def _restart_without_votes(draw: Draw, scenario: Scenario) -> list[Fault]:
-    """Return a fault that restarts a validator just after a vote, so that it forgets that vote.
-
-    Returns no fault if validators remember their votes across a restart, which is the default.
-    """
+    """Return a fault that restarts a validator just after a vote, if it would forget that vote."""
     if conduct(scenario).remembers_votes:
         return []
     node = draw.stream.pick(draw.cast.ids)
     event = draw.stream.pick(("pre-prepare-accepted", "prepared", "view-change-started"))
-    # The restart comes the first, second or third time that the validator reaches this event.
     when = When(event=event, node=node, count=draw.stream.between(1, 3))
     return [Restart(node=node, when=when, downtime=max(1, draw.cast.timeout_us // 16))]
 
@@ -150,7 +139,6 @@ def _no_late_commits(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fau
     The faults make such late COMMITs arrive: they hold COMMITs back while some validators ask for a
     round change, and release them afterwards.
     """
-    # ``agreement`` lists the message types of a round in order, so the last is COMMIT.
     commit = draw.cast.protocol.agreement[-1]
     return _with_options(scenario, late_commits=False), requests_across_hold(draw, commit)
 
@@ -204,7 +192,6 @@ def _preexecution(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     step_us = draw.cast.timeout_us // 2 ** draw.stream.between(2, 5)
     factor = max(2, step_us // max(1, cpu.execute, cpu.sign, cpu.verify))
     during: dict[str, Any] = {"at": draw.moment_us(), "for_": 2 * draw.cast.timeout_us}
-    # ``victims`` picks the validators to slow down. The fault takes its factor in ppm.
     slow = SlowCpu(**draw.victims(), factor=PPM * factor, **during)
     return _with_options(scenario, execute_before_voting=True), [slow]
 
@@ -251,8 +238,7 @@ def with_drawn_cap(scenario: Scenario) -> Scenario:
 
 
 def with_real_signatures(draw: Draw, scenario: Scenario) -> Scenario:
-    """In a few short runs, sign with real Ed25519, so that its code and caches get tested too."""
-    # Real signatures are slow. ``has_room`` is true only for a scenario with a short load.
+    """In a few short runs, sign with the slow Ed25519, so that its code and caches get tested."""
     if not has_room(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
         return scenario
     return replace(scenario, consensus=replace(scenario.consensus, signatures="ed25519"))

@@ -39,16 +39,15 @@ from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
 
 METRICS_BESIDES_MONEY: Final = ("time_down", "longest_wait")
-"""The figures that are compared if the runs had payments or trades to settle. The text is then
-mainly about the money, so it leaves out the other figures of ``METRICS``."""
+"""The text about runs with payments or trades is mainly about money, so it omits other figures."""
 
-ALIKE_US: Final = 100_000
-"""Durations that differ by less than 0.1 s count as equal, because users wouldn't notice."""
+MIN_NOTICEABLE_US: Final = 100_000
 
-YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
-"""The settings that change how losses are measured. A run that ends earlier, or uses a lower
-exchange rate, shows smaller losses although nothing has improved. So if one of these settings
-differs, the text doesn't say whether the change helped."""
+LOSS_MEASURING_SETTINGS: Final = frozenset(
+    {"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"}
+)
+"""A run that ends earlier, or uses a lower exchange rate, shows smaller losses although nothing has
+improved. So if one of these settings differs, the text doesn't say whether the change helped."""
 
 
 def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
@@ -59,21 +58,20 @@ def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting])
     its path, then its value in each run, as in ``("faults[0].at", "3s", "5s")``.
     """
     edits = edits_of(settings)
-    # A judgement needs two versions of one scenario. ``edits.parts`` has the paths of the changes.
     if len(summaries) != 2 or not edits.parts or not _is_one_scenario(summaries, edits):
         return None
-    # Another seed or program could explain the difference too. ``version`` is that of chainsim, and
-    # ``world`` says whether the validators were simulated or real processes.
+    # Another seed, chainsim version or world (simulated or real) could explain the difference too.
     if len({(run.seed, run.version, run.world) for run in summaries}) > 1:
         return None
-    if any(YARDSTICKS.intersection(parse_path(path) or ()) for path, *_ in edits.settings):
+    if any(
+        LOSS_MEASURING_SETTINGS.intersection(parse_path(path) or ()) for path, *_ in edits.settings
+    ):
         return None
     return effect_of(*summaries)
 
 
 def _is_one_scenario(summaries: Sequence[RunSummary], edits: Edits) -> bool:
-    """Whether the runs look like versions of one scenario: they have the same scenario name, or
-    so few differences that the text can name them all (``MAX_SETTINGS + 1``)."""
+    """Whether the runs share a scenario name, or differ so little that the text can say how."""
     return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
 
 
@@ -101,7 +99,6 @@ def in_words(
     edits = edits_of(settings)
     is_change = effect is not None
     money = money_result(names, summaries, effect)
-    # ``headline`` is like "the ledger forked at block 7", and ``scope`` like "on branch A".
     lines = [
         f"{name}: {headline(run.fork)}, and its figures were measured {scope(run.fork)}."
         for name, run in zip(names, summaries, strict=True)
@@ -110,7 +107,7 @@ def in_words(
     lines.append(money)
     if _is_one_scenario(summaries, edits):
         changes = describe(edits, names, wordings, is_change=is_change)
-        lines.append(sentences(changes or [_same_settings(summaries)]))
+        lines.append(sentences(changes or [_same_settings_sentence(summaries)]))
         if effect:
             lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
             lines.append(losses_without_faults(names, summaries, effect))
@@ -133,11 +130,7 @@ def _what_happened(
     *,
     is_change: bool,
 ) -> Iterator[str]:
-    """Yields a line that tells what happened in the first run, and lists that run's faults.
-
-    If the second run repeats the first with other settings (``is_change``), it gets such a line
-    too. Otherwise, a first run in which no fault had an effect gets no line.
-    """
+    """Yields a line with the first run's events and faults, and one for a changed second run."""
     for index in range(2 if is_change else 1):
         summary = summaries[index]
         # Such a run replayed a list of consensus events. It had no ledger or users to tell about.
@@ -145,7 +138,6 @@ def _what_happened(
             yield f"{names[index]}: {sentences(['the protocol ran alone', verdict(summary)])}"
             continue
         if summary.effective_faults or is_change:
-            # ``overview.opening`` is the first few sentences of the run's own summary.
             overview = overview_of(summary, names=Names(summary, wordings[index].parties))
             faults = overview.timeline.fault_texts(MAX_NAMED) if overview.timeline else ()
             listing = f" Faults: {'; '.join(faults)}." if faults else ""
@@ -165,33 +157,30 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
 
     An example is ``["8 s was the longest that a user waited", "2 s was the longest that …"]``.
     """
-    # First, whether each run's books are right. ``holdings`` gives a phrase such as "no money was
-    # misplaced". Differing phrases are shown if all runs count the same kinds of settlement
-    # (``has_like_money``) and no settlement failed. Failures have their own line in the text.
+    # ``holdings`` gives a phrase such as "no money was misplaced". Runs with failed settlements
+    # aren't contrasted here, because failures have their own line in the text.
     has_failures = any(run.money.count("failed") for run in summaries)
     is_comparable = has_like_money(summaries) and not has_failures
     verdicts = [holdings(run) if run.has_assets else _safety_phrase(run) for run in summaries]
     is_unsafe = any("safety" in outcome_of(run).violated for run in summaries)
-    # A violation of safety is always shown, even if all runs have it.
     if is_unsafe or (is_comparable and len(set(verdicts)) > 1):
         yield verdicts
-    # Then the measured figures, such as the time without service.
     measured = [summary.measured for summary in summaries]
     has_money = any(run.money.totals for run in summaries)
     for name in METRICS_BESIDES_MONEY if has_money else METRICS:
         metric = METRICS[name]
-        # ``metric.plain`` is the figure's wording for lay readers. Figures without it are skipped.
+        # ``metric.plain`` is the figure's wording for lay readers.
         if metric.plain and all(name in by_name for by_name in measured):
             figures = [by_name[name] for by_name in measured]
             values = [figure.value for figure in figures]
             spread = max(values) - min(values)
-            # The figures must differ as printed, and durations must also differ noticeably.
-            if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
+            if len({*map(str, figures)}) > 1 and (
+                metric.unit != "duration" or spread >= MIN_NOTICEABLE_US
+            ):
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
-def _same_settings(summaries: Sequence[RunSummary]) -> str:
-    """Returns the sentence for runs whose settings don't differ."""
+def _same_settings_sentence(summaries: Sequence[RunSummary]) -> str:
     if len({summary.version for summary in summaries}) > 1:
         return "Different versions of chainsim ran the same scenario"
     return "The same scenario was run"

@@ -10,21 +10,13 @@ network could serve before is a *collapse*.
 The search has two steps:
 
 1. Find a candidate. In general, this is a bisection with short runs. A search for a rate under a
-   limit on latency has a shortcut, which predicts the candidate. It overloads the network, and
-   takes 97 % of the rate served: if 1150/s are sent and 1000/s get through, the candidate is 970/s.
+   limit on latency has a shortcut, which *predicts* the candidate from the rate served in an
+   overload. It takes large steps, so the lowest rate that failed may be 35 % above the result.
 2. Confirm the candidate in a longer run, and lower it until such a run passes. After a bisection,
    the load lasts ten times as long as the scenario's. After a prediction, it has at least 2,000
-   requests and lasts at least eight times their latency. A run that is too short to tell whether
-   the network keeps up is repeated with a longer load.
+   requests and lasts at least eight times their latency.
 
-The result is a safe value, not a measured maximum:
-
-- If a bisection ends just below a rate at which the backlog grows, the result is lowered by 2 %.
-- If the backlog grew by 50/s at a rate of 1000/s, the result stays below 950/s. This deduction is
-  at most 10 %. It may put the result below the searched range.
-- The result stays below the rate served at the lowest rate that failed, unless that run was a
-  collapse. If any overload served less than the result, ``Capacity.collapses_to`` says so.
-- A prediction takes large steps, so the lowest rate that failed may be 35 % above the result.
+The result is a safe value, not a measured maximum; ``_confirm`` explains its margins.
 
 The search also reports the bottleneck, such as the CPU, at the lowest value that fails. If the
 network fell behind there, further runs verify the bottleneck (``runs/load_tests/relief.py``).
@@ -61,7 +53,7 @@ from scenarios.tables.metrics import LOAD_PERCENTILES
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
-MAX_EXCESS: Final = Decimal("0.1")
+MAX_BACKLOG_DEDUCTION: Final = Decimal("0.1")
 """The largest share by which a growing backlog lowers a result. A backlog that grows faster may be
 a collapse, such as a series of view changes, and then says nothing about lower rates."""
 COLLAPSE_LENGTHENING: Final = 5
@@ -69,30 +61,27 @@ COLLAPSE_LENGTHENING: Final = 5
 start a collapse, and a short load may have no such burst."""
 
 MILD_OVERLOAD: Final = Decimal("1.15")
-"""A prediction sends this multiple of the estimated capacity, so that latency grows clearly."""
 DEEP_OVERLOAD: Final = Decimal("1.3")
 """If a run sends more than this multiple of the rate served, that rate is a poor measure of the
 capacity. A prediction then repeats the run with a milder overload."""
 MAX_OVERLOADS: Final = 4
-"""The maximum number of overloaded runs for one prediction."""
 PREDICTED_MARGIN: Final = Decimal("0.03")
-"""A predicted candidate is this share below the rate served. That is the usual error in measuring
-the rate served."""
+"""A predicted candidate is this share below the rate served: the usual error in measuring it."""
 SCREENING_TOLERANCE: Final = Decimal("0.05")
 """The precision of a bisection with short loads, which can't tell closer rates apart."""
-STEP_DOWN: Final = MAX_EXCESS + TOLERANCE
+STEP_DOWN: Final = MAX_BACKLOG_DEDUCTION + TOLERANCE
 """The share (12 %) by which to lower a predicted rate that failed. A smaller step is not worth its
 long run: the safety margins may take 10 % and 2 % off a failed rate anyway."""
 PREDICTED_TOLERANCE: Final = Decimal("0.15")
 """A predicted search stops once a passed and a failed rate are this close. It is ``STEP_DOWN``,
 plus room for rounding."""
-MEDIANS: Final = {
+MEDIAN_OF: Final = {
     **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
     **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
 }
 """Latency percentile -> the median of the same requests. A capacity can be predicted only under a
 limit on one of these percentiles, because they don't grow with the length of a run."""
-SCREENED: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
+LOWER_PERCENTILE_OF: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
 """A 99th percentile -> a lower percentile. In a short load, a few slow requests decide the 99th
 percentile. So a short load rules out a rate only if the lower percentile misses the limit too."""
 
@@ -108,7 +97,6 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
     failure: str
     """Why the value failed: ``limit`` or ``backlog``; empty if it passed."""
     row: RunRow
-    """The measurements of the deciding run."""
     written_us: int | None
     """The length of the load as the scenario states it; None if the backlog isn't judged."""
     past_faults: bool = True
@@ -131,11 +119,9 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     has_margin: bool = False
     """Whether ``passed`` includes a safety margin below the value at which overload begins."""
     overloaded: str | None = None
-    """An estimate of the throughput under overload, such as "950/s". It is either a failed rate
-    minus the growth of its backlog, or the rate served. It is set only if it is below a rate that
-    passed. The result is then kept below this estimate."""
+    """The safe ceiling from an overload, such as "950/s", if it is below a rate that passed."""
     overload: RunRow | None = None
-    """The run whose growing backlog gave ``overloaded``; None if that is unset or a rate served."""
+    """The run whose growing backlog gave that ceiling; None if the ceiling is a rate served."""
     collapses_to: str | None = None
     """The lowest rate that an overload served, if it is below ``passed``. No margin makes
     ``passed`` safe then: once the network has fallen behind, it may never catch up."""
@@ -175,15 +161,11 @@ class CapacitySearch:
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
         """The latest trial of each value that has been tried."""
-        self._overload: RunRow | None = None
-        """The run whose growing backlog last lowered the result."""
-        self._is_predicted = False
-        """Whether this search predicts its candidate from an overload, instead of bisecting."""
-        self._bottleneck_tested: Trial | None = None
-        """The trial whose bottleneck has already been tested."""
+        self._ceiling_run: RunRow | None = None
+        self._uses_prediction = False
+        self._bottleneck_trial: Trial | None = None
 
     def _scenario(self, point: Point) -> Scenario:
-        """The scenario with the overrides of ``point``, prepared for this search."""
         scenario = self._scenario_as_written(point)
         # A payment may wait for earlier payments, which would throttle the load. ``as_pure_load``
         # turns that off. A search over a fault, such as for the longest tolerable outage, needs the
@@ -206,20 +188,15 @@ class CapacitySearch:
     def steps(self, search: Search) -> Steps[Capacity]:
         """Runs the whole search, yielding each simulation that it needs, and returns the result."""
         low, high = search.answer
-        # Three values come out. For example, 980/s is the highest rate that passed (``best``). An
-        # overload shows that at most 950/s are safe (``ceiling``). With a margin, 931/s is reported
-        # (``result``). All three stay at ``low`` if even ``low`` fails.
         best = ceiling = result = low
-        self._is_predicted = self._can_predict(high)
+        self._uses_prediction = self._can_predict(high)
         predicted = None
-        if self._is_predicted:
-            # The shortcut: predict a candidate from an overload, and confirm it.
+        if self._uses_prediction:
             if not (yield from self._is_hopeless(low)):
                 predicted = yield from self._find_candidate(search)
                 search.tolerance = PREDICTED_TOLERANCE
                 best, ceiling, result = yield from self._confirm(search, low)
         elif (yield from self._try_value(low)):
-            # The general case: bisect with short runs, and confirm the outcome.
             if (yield from self._try_value(high)):
                 search.record(high, True)
             for value in search.open():
@@ -238,7 +215,7 @@ class CapacitySearch:
             trials=tuple(t for t in trials if t.failure or search.number(t.value) <= highest),
             has_margin=result == predicted or search.number(result) < search.number(ceiling),
             overloaded=None if ceiling == best else ceiling,
-            overload=None if ceiling == best else self._overload,
+            overload=None if ceiling == best else self._ceiling_run,
             collapses_to=served if passed.written_us else None,
         )
 
@@ -247,22 +224,18 @@ class CapacitySearch:
         stores that bottleneck in the value's trial."""
         failed = next((trial for trial in self._sorted_trials(search) if trial.failure), None)
         load = failed.row.load if failed else None
-        # ``load`` says how the network coped with the load. The test needs a run that may have
-        # fallen behind, and not just because of a recent fault.
+        # The test needs a run that may have fallen behind, and not just because of a recent fault.
         if failed is None or load is None or load.keeps_up or not failed.past_faults:
             return
-        if failed is self._bottleneck_tested:
+        if failed is self._bottleneck_trial:
             return
         if tested := (yield partial(bottleneck_by_trial, self._scenario(failed.row.point), load)):
             failed = replace(failed, row=replace(failed.row, bottleneck=tested))
-        self._bottleneck_tested = self._trials[failed.value] = failed
+        self._bottleneck_trial = self._trials[failed.value] = failed
 
     def _served_below(self, search: Search, value: str, trials: list[Trial]) -> str | None:
         """Returns the lowest rate that the network served in the failed ``trials``, if that rate is
-        below ``value``. Otherwise, or if the setting is not a rate, returns None.
-
-        For example, "900/s" passed, but a trial at "1000/s" served only 700/s. This gives "700/s".
-        """
+        below ``value``. Otherwise, or if the setting is not a rate, returns None."""
         load = steady_load(self._scenario((f"{self._path}={value}",)), self._path)
         # ``varied_per_hour`` is the searched rate; it is 0 if the setting is not a rate.
         if load is None or not load.varied_per_hour:
@@ -286,14 +259,13 @@ class CapacitySearch:
         return None if lowest == value else lowest
 
     def _can_predict(self, value: str) -> bool:
-        """Whether an overload can predict the capacity. The setting must be a rate, and the limit
-        an upper bound on a latency percentile. The scenario must have no fault, since a fault's
-        effect can take minutes to show."""
+        """Whether an overload can predict the capacity. The scenario must have no fault, since a
+        fault's effect can take minutes to show."""
         scenario = self._scenario((f"{self._path}={value}",))
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
         is_calm = not (scenario.faults or self._burst)
-        return is_rate and is_calm and self._limit.metric in MEDIANS and "<" in self._limit.sign
+        return is_rate and is_calm and self._limit.metric in MEDIAN_OF and "<" in self._limit.sign
 
     def _is_hopeless(self, low: str) -> Steps[bool]:
         """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""
@@ -302,10 +274,9 @@ class CapacitySearch:
         row = yield partial(measure, load.scenario, point, load)
         if self._limit.holds(row):
             return False
-        median_us = row.value(MEDIANS[self._limit.metric])
+        median_us = row.value(MEDIAN_OF[self._limit.metric])
         if median_us is None or median_us <= self._limit.bound:
-            # Only the slowest requests missed the limit. In a short load, a single slow request is
-            # the 99th percentile, so check again before giving up.
+            # Only the slowest requests missed the limit, so check again before giving up.
             return not (yield from self._try_short_load(low))
         self._trials[low] = Trial(value=low, failure="limit", row=row, written_us=load.length_us)
         return True
@@ -328,7 +299,6 @@ class CapacitySearch:
                 search.reopen(candidate)  # sets both bounds to the candidate
                 return candidate
             search.record(candidate, False)
-        # Attempt 2. It is needless if a rate at least as high has passed already.
         best, failed = search.answer
         candidate = search.below(failed, STEP_DOWN)
         if search.number(candidate) <= search.number(best):
@@ -337,24 +307,20 @@ class CapacitySearch:
             search.reopen(candidate)
             return candidate
         search.record(candidate, False)
-        # Attempt 3.
         search.tolerance = SCREENING_TOLERANCE
         for value in search.open():
             search.record(value, (yield from self._try_short_load(value)))
         return None
 
     def _try_short_load(self, value: str) -> Steps[bool]:
-        """Tries a rate in a short load, records the trial, and returns whether the rate passed.
-
-        A pass is provisional until a longer load confirms it.
-        """
+        """Records a rate's trial in a short load, and returns whether it passed provisionally."""
         load = self._load_at(value)
         short = load.lasting(load.short_us)
         row = yield partial(measure, short.scenario, (f"{self._path}={value}",), short)
         failure = "" if self._limit.holds(row) else "limit"
-        # A short load can't decide two cases, which get a full trial: the network fell behind, or
-        # the 99th percentile missed the limit while a lower percentile met it.
-        lenient = replace(self._limit, metric=SCREENED.get(self._limit.metric, self._limit.metric))
+        # A short load can't decide these two cases, so they get a full trial.
+        metric = self._limit.metric
+        lenient = replace(self._limit, metric=LOWER_PERCENTILE_OF.get(metric, metric))
         if _is_behind(row, load) or (failure and lenient.holds(row)):
             return (yield from self._try_value(value))
         self._trials[value] = Trial(
@@ -375,13 +341,11 @@ class CapacitySearch:
         """
         lowest, highest = search.answer
         low, high = search.number(lowest), search.number(highest)
-        # Get a first estimate of the capacity, in the unit of the searched setting.
         load = self._load_at(highest)
         served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
         estimate = high * served_per_hour / load.workloads[load.main].rate
         has_any_failed = False
         for _ in range(MAX_OVERLOADS):
-            # Aim a little above the estimated capacity, but stay within the range.
             aimed = search.text(MILD_OVERLOAD * estimate)
             value = min(max(aimed, lowest, key=search.number), highest, key=search.number)
             rate = search.number(value)
@@ -398,7 +362,6 @@ class CapacitySearch:
                 # The estimate was too low. Go halfway to the top of the range, geometrically.
                 estimate = (rate * high).sqrt()
                 continue
-            # The run failed, as intended. The rate that it served is the new estimate.
             has_any_failed = True
             served = self._trials[value].row.load
             if served is None or not served.served_per_hour:
@@ -410,7 +373,6 @@ class CapacitySearch:
             # higher than a rate that has passed already.
             if estimate == rate or search.number(candidate) <= search.number(best):
                 return None
-            # Trust a mild overload. After a deep overload, try again with the new estimate.
             if rate <= DEEP_OVERLOAD * estimate:
                 return candidate
         # Every run passed, so perhaps the whole range does.
@@ -419,7 +381,6 @@ class CapacitySearch:
         return None
 
     def _load_at(self, value: str) -> SteadyLoad:
-        """The scenario's load with the searched rate set to ``value``."""
         load = steady_load(self._scenario((f"{self._path}={value}",)), self._path)
         assert load is not None, "the setting is a rate"
         return load
@@ -427,15 +388,11 @@ class CapacitySearch:
     def _confirm(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
         """Confirms the lower bound of ``search`` in long runs, and goes lower until a value passes.
 
-        Returns three values, such as ("980/s", "950/s", "931/s"):
-
-        1. The highest value that passed a long run.
-        2. That value, or a lower ceiling if an overload shows that it is unsafe.
-        3. The value to report, which has a safety margin below the ceiling if one is needed.
-
-        All three are ``low``, the bottom of the range, if even ``low`` fails.
+        Returns (best, ceiling, result). For example, "980/s" is the highest rate that passed a long
+        run. An overload shows that at most "950/s" is safe. With a margin, "931/s" is reported. All
+        three are ``low``, the bottom of the range, if even ``low`` fails.
         """
-        step = STEP_DOWN if self._is_predicted else TOLERANCE
+        step = STEP_DOWN if self._uses_prediction else TOLERANCE
         while True:
             # Step down until a long run passes. Then bisect between that pass and the last failure.
             for value in chain(search.descend(low, step), search.open()):
@@ -447,16 +404,17 @@ class CapacitySearch:
             ceiling = yield from self._safe_ceiling(search, best, above)
             # A bisection may end just below a rate at which the backlog grows. That is too close to
             # overload, and needs a margin. A predicted rate has its margin already.
-            is_close = bool(above.failure) and above.row.is_growing and not self._is_predicted
-            if ceiling == best.value and not is_close:
+            is_near_overload = (
+                bool(above.failure) and above.row.is_growing and not self._uses_prediction
+            )
+            if ceiling == best.value and not is_near_overload:
                 return best.value, best.value, best.value
-            # Take 2 % off. The margin alone must not push the result below the searched range.
+            # Take 2 % off. Only the ceiling may push the result below the searched range.
             safer = search.below(ceiling)
             if search.number(ceiling) >= search.number(low):
                 safer = max(safer, low, key=search.number)
             if (yield from self._try_value(safer, confirm=True)):
                 return best.value, ceiling, safer
-            # Even the safer value failed, so start again from there.
             search.reopen(safer)
 
     def _safe_ceiling(self, search: Search, best: Trial, above: Trial) -> Steps[str]:
@@ -471,39 +429,35 @@ class CapacitySearch:
         ceiling = best.value
         for trial in self._sorted_trials(search):
             row = trial.row
-            # Look only at failed runs whose backlog grew. A run that ended soon after a fault is
-            # skipped, since the fault explains its backlog; but ``above`` always counts.
+            # A recent fault explains a backlog, so such a run is skipped unless it is ``above``.
             if not (trial.failure and row.is_growing and (trial is above or trial.past_faults)):
                 continue
             load = steady_load(self._scenario(row.point), self._path)
             if load is None or not load.varied_per_hour:  # The setting isn't a rate.
                 break
             # A bisection tried ``above`` only briefly. Measure its backlog again in a long load.
-            if trial is above and (row.load_us or 0) < load.long_us and not self._is_predicted:
+            if trial is above and (row.load_us or 0) < load.long_us and not self._uses_prediction:
                 longer = load.lasting(load.long_us)
                 row = yield partial(measure, longer.scenario, row.point, longer)
-            # Lower the failed rate by the growth of its backlog, but by at most 10 %.
             growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
-            excess = min(MAX_EXCESS, Decimal(growth) / load.varied_per_hour)
+            excess = min(MAX_BACKLOG_DEDUCTION, Decimal(growth) / load.varied_per_hour)
             safe_value = search.below(trial.value, excess)
             if search.number(safe_value) < search.number(ceiling):
-                ceiling, self._overload = safe_value, row
+                ceiling, self._ceiling_run = safe_value, row
         # Also stay below the rate served at the lowest value that failed. If that rate is far
         # lower, the run was a collapse, which ``Capacity.collapses_to`` reports instead.
         yield from self._test_bottleneck(search)
         failed = [trial for trial in self._sorted_trials(search) if trial.failure]
         served = self._served_below(search, ceiling, failed[:1])
         if served and search.number(ceiling) <= DEEP_OVERLOAD * search.number(served):
-            ceiling, self._overload = served, None
+            ceiling, self._ceiling_run = served, None
         return ceiling
 
     def _may_collapse(self, load: SteadyLoad) -> bool:
-        """Whether an earlier trial suggests that the network could collapse at the rate of
-        ``load``.
+        """Whether an earlier trial suggests that the network could collapse under ``load``.
 
-        For example, the rate is 1000/s, and a trial at 1200/s served only 800/s. That trial sent at
-        most 30 % more than the rate, yet served over 10 % less. Once such a network is behind, it
-        never catches up at 1000/s.
+        For example, the rate is 1000/s, and a trial at 1200/s served only 800/s. Once such a
+        network is behind, it never catches up at 1000/s.
         """
         rate = load.workloads[load.main].rate
         for trial in self._trials.values():
@@ -511,7 +465,7 @@ class CapacitySearch:
                 continue
             for outcome in trial.row.loads:
                 is_mild = outcome.offered_per_hour <= DEEP_OVERLOAD * rate
-                is_collapse = (outcome.served_per_hour or 0) < (1 - MAX_EXCESS) * rate
+                is_collapse = (outcome.served_per_hour or 0) < (1 - MAX_BACKLOG_DEDUCTION) * rate
                 if outcome.workload == load.main and is_mild and is_collapse:
                     return True
         return False
@@ -522,8 +476,7 @@ class CapacitySearch:
     def _try_value(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
         """Tries a value, records its trial, and returns whether the value passed.
 
-        A value passes if the limit holds and the network keeps up. If the value has been tried
-        before, its earlier run is reused, and is repeated with a longer load only if needed.
+        If the value has been tried before, its run is repeated only if a longer load is needed.
 
         ``confirm`` demands a long load. ``first_us`` is the length of the first load in a search by
         prediction; 0 means the shortest length that can confirm a rate.
@@ -535,12 +488,11 @@ class CapacitySearch:
         if trial is None:
             # The first run checks only the limit. ``load`` is None if no workload has a rate.
             first = load
-            if load is not None and self._is_predicted:
+            if load is not None and self._uses_prediction:
                 first = load.lasting(first_us or load.confirming_us)
             row = yield partial(measure, first.scenario if first else scenario, point, first)
             failure = "" if self._limit.holds(row) else "limit"
             trial = Trial(value=value, failure=failure, row=row, written_us=None)
-        # Then check that the network keeps up, which may take longer runs.
         if load is not None and not self._burst:
             trial = yield from self._lengthen_trial(trial, load, confirm=confirm)
         self._trials[value] = trial
@@ -551,37 +503,31 @@ class CapacitySearch:
 
         For example, a load of 10 s meets the limit, but is too short to show a trend in the
         backlog. Its run says that 40 s may suffice, so the trial is repeated with 40 s.
-
-        Returns the trial of the last run. It fails with "limit" if a run missed the limit. It fails
-        with "backlog" if the network fell behind, or if even the longest load left that open.
         """
         row, failure = trial.row, trial.failure
         length_us = row.load_us or load.length_us
-        # Choose the shortest load that may count as a pass.
         min_length_us = load.long_us if confirm else load.short_us
-        if self._is_predicted:
+        if self._uses_prediction:
             min_length_us = load.confirming_us
         if confirm and load.varied_per_hour and self._may_collapse(load):
             min_length_us = max(min_length_us, COLLAPSE_LENGTHENING * load.confirming_us)
         while not failure and length_us < load.longest_us:
             if _is_behind(row, load):
-                # A fault may have caused the backlog. Run well past the faults, to see if it
-                # clears.
+                # A fault may have caused the backlog, which a longer run would then clear.
                 wanted_us = load.past_faults_us
             else:
-                wanted_us = max(min_length_us, _needs_us(row, load))
+                wanted_us = max(min_length_us, _length_needed_us(row, load))
             if wanted_us <= length_us:
                 break
             length_us = min(wanted_us, load.longest_us)
             longer = load.lasting(length_us)
             row = yield partial(measure, longer.scenario, row.point, longer)
             # A limit on a running total, such as a count of view changes, would fail in any load
-            # that is long enough. So the longer run then only has to stay safe and live
-            # (``works``).
+            # that is long enough. So the longer run then only has to stay safe and live.
             if not (row.works if self._limit.is_cumulative else self._limit.holds(row)):
                 failure = "limit"
         is_behind = _is_behind(row, load)
-        if not failure and (is_behind or _needs_us(row, load)):
+        if not failure and (is_behind or _length_needed_us(row, load)):
             failure = "backlog"
         return Trial(
             value=trial.value,
@@ -594,15 +540,13 @@ class CapacitySearch:
 
 
 def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
-    """Whether the network fell behind with any workload of ``load``."""
-    # ``row.loads`` has an outcome for each workload. Its ``keeps_up`` is None if that is unclear.
+    # ``keeps_up`` is None if the run left that unclear.
     return any(
         served.keeps_up is False for served in row.loads if served.workload in load.workloads
     )
 
 
-def _needs_us(row: RunRow, load: SteadyLoad) -> int:
-    """If the run ``row`` was too short to tell whether the network keeps up with ``load``, returns
-    a length that may suffice. Otherwise returns 0."""
+def _length_needed_us(row: RunRow, load: SteadyLoad) -> int:
+    """Returns a length that may show whether the network keeps up; 0 if the run has shown it."""
     wanted_us = (served.needs_us or 0 for served in row.loads if served.workload in load.workloads)
     return max(wanted_us, default=0)

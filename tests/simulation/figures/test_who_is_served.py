@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 GATES = 'observers=[{ id = "gate", city = "london" }, { id = "relay", city = "dubai" }]'
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
-BESIDE = "expect.beside=undisturbed"
+WITH_BASELINE = "expect.beside=undisturbed"
 DAY = """
 schema = 4
 name = "day"
@@ -132,7 +132,7 @@ def test_a_delay_names_the_entry_node_whose_requests_are_lost():
     mute = (
         '{ kind = "mangle", from = "gate", type = "request", drop = true, at = "5s", for = "9s" }'
     )
-    summary = run(GATES, BESIDE, 'genesis.parties[0].via=["gate"]', faults=[mute])
+    summary = run(GATES, WITH_BASELINE, 'genesis.parties[0].via=["gate"]', faults=[mute])
     causes = {row.baseline.cause for row in summary.money.details.longest_delays}
     assert {(it.party, it.entry_nodes) for it in causes} == {("a", (("gate", "cut off"),))}
 

@@ -8,7 +8,7 @@ import pytest
 import chainsim
 from chainsim.report.drawing.curve import curve_figure
 from chainsim.results.values.money.totals import Settlements
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -23,7 +23,7 @@ TWO_DAYS = (
 
 
 def summary_of(*settings):
-    return chainsim.run(MARKET, [BESIDE, *settings]).summary
+    return chainsim.run(MARKET, [WITH_BASELINE, *settings]).summary
 
 
 def test_the_gap_at_the_peak_is_the_value_held_up_in_each_unit():

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.simulation.markets.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -22,7 +22,7 @@ THREE_BIDS = AUCTION.replace(
 
 
 def run(workloads, *settings):
-    return chainsim.run(FOUR_BANKS + workloads, [*settings, BESIDE]).summary
+    return chainsim.run(FOUR_BANKS + workloads, [*settings, WITH_BASELINE]).summary
 
 
 def away(*periods, kind="crash"):

@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import money as wording
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.cases import sized
 from tests.simulation.markets import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
@@ -18,7 +18,7 @@ NODES = ["alder", "v1", "v2", "v3", "cb", "alder.desk", "birch", "cedar"]
 
 
 def money(*settings, text=MARKET):
-    return chainsim.run(text, [BESIDE, *settings]).summary.money
+    return chainsim.run(text, [WITH_BASELINE, *settings]).summary.money
 
 
 def figures(it):
@@ -138,7 +138,7 @@ def test_a_longer_outage_never_costs_less():
 def test_a_failure_that_the_fault_only_enlarges_counts_with_the_difference():
     """Birch's bid is always refused, so half of the auction is unsold even without the fault."""
     settings = [
-        BESIDE,
+        WITH_BASELINE,
         "workload[1].target=4000.00 EUR",
         "workload[1].bids[1].amount=2500.00 EUR",
         'faults=[{kind="crash",node="alder",at="9h",for="3h"}]',
@@ -180,7 +180,7 @@ def calm():
 @pytest.mark.parametrize(("node", "at", "struck"), sized(OUTAGES[:3], OUTAGES))
 def test_the_figures_equal_sums_over_two_separate_runs(calm, node, at, struck):
     settings = [f"faults[0].node={node}", f"faults[0].at={at}"]
-    run = chainsim.run("sovereign-week", [*settings, BESIDE])
+    run = chainsim.run("sovereign-week", [*settings, WITH_BASELINE])
     harmed, extra, before = _harmed(run), Counter(), _debits(calm)
     assert harmed
     assert not _harmed(calm)

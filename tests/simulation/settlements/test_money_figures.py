@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Impact, Settlements
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.support.exit_codes import Refused
 from scenarios.tables.metrics import MONEY_FIGURES
 from tests.unit.cli.stress_market import MARKET, RATE
@@ -18,7 +18,7 @@ UNFUNDED = "workload[1].steps[4].body.amount=9000.00 EUR"
 
 
 def money(*settings):
-    return chainsim.run(MARKET, [BESIDE, *settings]).summary.money
+    return chainsim.run(MARKET, [WITH_BASELINE, *settings]).summary.money
 
 
 def minutes(us):
@@ -98,7 +98,7 @@ def test_figures_that_an_earlier_release_did_not_record_are_unknown():
 
 
 def test_a_bound_applies_to_the_currency_that_it_names_and_says_what_it_leaves_out():
-    run = chainsim.run(MARKET, [BESIDE, HALT, bound("value_held_up", "7000.00 USD")])
+    run = chainsim.run(MARKET, [WITH_BASELINE, HALT, bound("value_held_up", "7000.00 USD")])
     [line] = [line for line in run.summary.expectations if not line.ok]
     assert line.shown.got == "8,000.00 USD, which is 1,000.00 USD too much"
     assert line.covered == "8,000.00 USD that was due, but not the settlements in EUR"

@@ -24,7 +24,7 @@ from tests.simulation.markets.euro_market import (
 
 pytestmark = pytest.mark.slow
 
-BESIDE = 'expect.beside="undisturbed"'
+WITH_BASELINE = 'expect.beside="undisturbed"'
 
 
 def down(nodes, hour, until=None):
@@ -133,7 +133,7 @@ def test_auction_that_allots_nothing_is_unsold_with_its_face_value(fault):
     [("alder", {"on_time": 1880}, ("changed", "missed-bids")), ("birch", {"on_time": 1900}, ())],
 )
 def test_bid_that_misses_its_auction_is_a_harm_only_if_it_would_have_won(absent, found, harms):
-    summary = run(AUCTION, down(absent, 9, 14), BESIDE, 'expect.obligations="on-time"')
+    summary = run(AUCTION, down(absent, 9, 14), WITH_BASELINE, 'expect.obligations="on-time"')
     assert (euros(summary), summary.outcome.concerns) == (found, (*harms, "unserved"))
 
 
@@ -143,7 +143,7 @@ def test_face_value_that_no_other_bid_takes_from_an_absent_winner_is_unsold():
 
 
 def test_closing_line_names_the_issuer_that_lost_money_and_not_the_bank_that_bought_bills():
-    assert verdict(run(AUCTION, down("alder", 9, 14), BESIDE)).startswith(
+    assert verdict(run(AUCTION, down("alder", 9, 14), WITH_BASELINE)).startswith(
         "treasury ends with 20.00 EUR less"
     )
 
@@ -158,7 +158,9 @@ def test_lost_exchange_counts_once_and_in_both_currencies():
 
 def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
     funds = step(11, "cb", "CASH_MINT", 'account = "alder/a", amount = "2000.00 EUR"')
-    summary = run(pay(10, 6000, "PAYMENT_QUEUE") + funds + pay(13, 5), down(QUORUM, 12, 14), BESIDE)
+    summary = run(
+        pay(10, 6000, "PAYMENT_QUEUE") + funds + pay(13, 5), down(QUORUM, 12, 14), WITH_BASELINE
+    )
     [line] = summary.money.totals
     assert (line.delayed.value, line.delayed_anyway.value) == (600_500, 600_000)
     assert "; 5.00 EUR settled on time, but up to 1 h later than without" in full_verdict(summary)
@@ -167,18 +169,18 @@ def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
 def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment():
     """Without an exchange rate the offer never settles, so only birch's reservation differs."""
     faults = down("birch", 9, 14)[:-1] + "," + down(QUORUM, 35, 37).removeprefix("faults=[")
-    summary = run(OFFER + pay(36, 5), faults, BESIDE, "workload[0].per_usd={}")
+    summary = run(OFFER + pay(36, 5), faults, WITH_BASELINE, "workload[0].per_usd={}")
     assert "2 balances; cause: birch was absent" in verdict(summary)
 
 
 def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
-    summary = run(OFFER, down("birch", 9, 14), BESIDE)
+    summary = run(OFFER, down("birch", 9, 14), WITH_BASELINE)
     assert euros(summary) == {"on_time": 950, "failed": 950}
     assert list(map(wording.cause, summary.money.causes)) == ["birch was absent"]
 
 
 def test_order_that_others_replace_in_an_offer_is_amber_and_no_failure():
-    summary = run(OFFER, down("birch", 9, 14), BESIDE, 'workload[1].min_order="2000.00 EUR"')
+    summary = run(OFFER, down("birch", 9, 14), WITH_BASELINE, 'workload[1].min_order="2000.00 EUR"')
     assert euros(summary) == {"on_time": 1900}
     assert (summary.money.missed_orders, summary.money.impacts[0].value_failed_or_late) == (1, 0)
     assert "missed-bids" in summary.outcome.concerns
@@ -210,7 +212,7 @@ def test_issue_that_a_limit_refuses_counts_for_the_issuer(sale, limit):
 
 
 def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
-    summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), BESIDE)
+    summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), WITH_BASELINE)
     assert verdict(summary).startswith(
         "9,000.00 EUR failed to settle (1 transfer), but not because of the faults; no service"
     )
@@ -221,13 +223,13 @@ def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
     large = step(
         12, "birch", "TRANSFER", 'source = "birch/a", target = "treasury/a", amount = "900.00 EUR"'
     )
-    summary = run(pay(10, 1) + pay(11, 1) + large, down("alder birch", 9, 17), BESIDE)
+    summary = run(pay(10, 1) + pay(11, 1) + large, down("alder birch", 9, 17), WITH_BASELINE)
     assert "main cause: birch was absent" in verdict(summary)
 
 
 def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
-    summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
+    summary = run(freeze + pay(11, 1500), down("cb", 9, 12), WITH_BASELINE)
     assert summary.outcome.tone == "warning"
     assert summary.outcome.concerns == ("escaped", "changed", "unserved")
     assert verdict(summary).startswith("1,500.00 EUR escaped an authority's order")
@@ -245,7 +247,9 @@ def test_unpaid_coupon_is_late_until_the_end_of_the_scenario(settings, hours):
 
 def test_unpaid_coupon_names_the_refusal_of_its_payment_and_no_fault_if_there_is_none():
     summary = run(
-        '[[workload]]\nkind = "coupons"\nstart = "0s"', "duration=2027-03-15T23:00:00", BESIDE
+        '[[workload]]\nkind = "coupons"\nstart = "0s"',
+        "duration=2027-03-15T23:00:00",
+        WITH_BASELINE,
     )
     assert [it.reason for it in summary.money.details.worst] == ["E_FUNDS"]
     assert "faults" not in verdict(summary)

@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.report.wording.settlements.money import attributed
 from chainsim.report.wording.settlements.obligations import attribution
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
@@ -64,7 +64,7 @@ def crash(nodes, at, length):
 
 def offer_without(investor):
     faults = f"faults=[{crash(investor, '02T08:00', '40h')}]"
-    return chainsim.run(MARKET + OFFER, [faults, BESIDE]).summary
+    return chainsim.run(MARKET + OFFER, [faults, WITH_BASELINE]).summary
 
 
 def test_a_missed_order_that_another_replaces_keeps_its_cause_and_is_no_net_loss():

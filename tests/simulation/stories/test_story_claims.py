@@ -8,7 +8,7 @@ import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.story.result_line import result_line
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief_words, told
 
@@ -64,7 +64,7 @@ def causes(result):
 def test_a_failed_sale_is_not_told_as_the_loss_of_its_absent_seller():
     issue = '{ at = "10h", issue = "1000 USD BOND", to = "ann" }'
     fault = '{ kind = "crash", node = "ministry", at = "9h", for = "26h" }'
-    story = text_of(run(issue, fault=fault, settings=[*DAYS, BESIDE]))
+    story = text_of(run(issue, fault=fault, settings=[*DAYS, WITH_BASELINE]))
     assert "failed to settle (an issue of BOND), because the finance ministry was absent" in story
     assert not re.search("(on|for) the finance ministry", story)
 
@@ -79,7 +79,7 @@ def test_the_summary_tells_all_that_orders_blocked_in_an_asset():
 def test_the_summary_tells_all_failures_in_an_asset():
     steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
     fault = '{ kind = "crash", node = "ann", at = "11h" }'
-    result = run(*steps, fault=fault, settings=[*DAYS, BESIDE])
+    result = run(*steps, fault=fault, settings=[*DAYS, WITH_BASELINE])
     assert "only 5.00 USD of it because of the faults (because ann was absent)." in opening_of(
         result
     )

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
@@ -101,7 +101,7 @@ def test_a_restart_ends_a_crash_only_for_its_own_node():
 
 def test_a_revoked_licence_is_the_cause_of_the_refusals_of_its_investors():
     fault = '{ kind = "revoke-licence", node = "east", at = "5s" }'
-    summary = run(ISSUE, SELL, PAY, faults=fault, overrides=[BESIDE])
+    summary = run(ISSUE, SELL, PAY, faults=fault, overrides=[WITH_BASELINE])
     assert set(summary.changes.by_cause) == {"fault"}
     assert "ecause a fault revoked a licence" in told(summary)
 
@@ -124,7 +124,10 @@ def test_a_planned_admission_is_told_apart_from_the_faults():
 def test_a_verb_that_escapes_an_order_opens_the_summary():
     crash = '{ kind = "crash", node = "regulator", at = "5s", for = "90s" }'
     summary = run(
-        '{ at = "20s", freeze = "ann", by = "regulator" }', PAY, faults=crash, overrides=[BESIDE]
+        '{ at = "20s", freeze = "ann", by = "regulator" }',
+        PAY,
+        faults=crash,
+        overrides=[WITH_BASELINE],
     )
     assert told(summary).startswith("1.00 USD escaped a freeze")
     assert [receipt.type for receipt in summary.changes.receipts] == ["TRANSFER"]

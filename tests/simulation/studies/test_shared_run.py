@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.api.loading import load
 from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
-from chainsim.runs.baseline import BESIDE, SHARED
+from chainsim.runs.baseline import SHARED, WITH_BASELINE
 from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
 from chainsim.studies.planning.variation import MeteredRun, measure
 from chainsim.studies.stress import shared_run
@@ -28,7 +28,7 @@ def outage(kind, node, time):
 
 
 def tasks_of(faults, *settings):
-    scenarios = (load(DAY, (BESIDE, f"faults=[{each}]", *settings)) for each in faults)
+    scenarios = (load(DAY, (WITH_BASELINE, f"faults=[{each}]", *settings)) for each in faults)
     return {index: (scenario, ()) for index, scenario in enumerate(scenarios)}
 
 

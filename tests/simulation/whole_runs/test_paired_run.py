@@ -18,7 +18,7 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.examples import tendermint
 from chainsim.results.storage import run_folder
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import record
 from chainsim.runs.paired_runs import paired_run
@@ -166,7 +166,9 @@ def test_a_generated_market_gives_the_results_of_separate_runs(branches, seed):
 
 def test_a_fault_that_adds_a_client_gets_a_separate_baseline(branches, monkeypatch):
     monkeypatch.setattr("scenarios.plan.clients.FEW_PARTIES", 1)
-    assert not branches(load(DAY, (BESIDE, "faults[0].node=b", "workload[1].steps[5].from=a")))
+    assert not branches(
+        load(DAY, (WITH_BASELINE, "faults[0].node=b", "workload[1].steps[5].from=a"))
+    )
 
 
 def test_a_program_behind_the_pipe_gets_its_baseline_without_a_fork(monkeypatch):

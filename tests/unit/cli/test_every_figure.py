@@ -10,7 +10,7 @@ import chainsim
 from chainsim.cli.write_and_run.ranking_table import ranking_view
 from chainsim.cli.write_and_run.variation_table import brief_table
 from chainsim.explore.sweep.effect import Goal, effect_of
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.tables.metrics import METRICS
@@ -54,14 +54,14 @@ def bounded_run():
         for name, metric in METRICS.items()
     )
     return chainsim.run(
-        MARKET, [BESIDE, RATE, HALT, *URGENT, f"expect.metric=[{','.join(bounds)}]"]
+        MARKET, [WITH_BASELINE, RATE, HALT, *URGENT, f"expect.metric=[{','.join(bounds)}]"]
     )
 
 
 @cache
 def varied_runs():
     return chainsim.vary(
-        MARKET, {"faults[0].at": ["11h", "14h"]}, [BESIDE, RATE, HALT, *URGENT]
+        MARKET, {"faults[0].at": ["11h", "14h"]}, [WITH_BASELINE, RATE, HALT, *URGENT]
     ).rows
 
 

@@ -66,7 +66,9 @@ def settings(table, prefix=""):
 def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
     model = replace(model_of(QBFT), small_limits=1_000_000, slow_network=200_000)
     own, varied = settings(QBFT), set()
-    with swapped((options, "CHANCE", 1_000_000), (options, "REAL_SIGNATURES_CHANCE", 500_000)):
+    with swapped(
+        (options, "QBFT_OPTIONS_CHANCE", 1_000_000), (options, "REAL_SIGNATURES_CHANCE", 500_000)
+    ):
         for strategy in ("swarm", "aimed"):
             for seed in range(60):
                 scenario = drawn(QBFT, strategy, model, seed)

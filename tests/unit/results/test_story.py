@@ -14,7 +14,7 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.figures.money.totals import MAX_PARTIES
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief, full, told
 from tests.unit.cli.stress_market import MARKET
@@ -28,7 +28,7 @@ PAST_THE_CLOSE = 'faults=[{kind="crash",nodes=["v0","v1"],at=2027-05-04T09:40:00
 
 
 def run(*settings, text=MARKET):
-    return chainsim.run(text, [BESIDE, *settings]).summary
+    return chainsim.run(text, [WITH_BASELINE, *settings]).summary
 
 
 def recovery(summary):

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from nodes.byzantine import BEHAVIOURS
@@ -60,7 +60,7 @@ def crash(at, node, length):
 
 
 def run(*parts, base=MARKET, is_compared=True):
-    scenario = load_text(base + "".join(parts), overrides=[BESIDE] if is_compared else [])
+    scenario = load_text(base + "".join(parts), overrides=[WITH_BASELINE] if is_compared else [])
     return summarise(scenario, build(scenario, memoise=True).run(), 0)
 
 

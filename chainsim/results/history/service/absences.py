@@ -11,8 +11,8 @@ The problem that causes an absence is an ``Obstacle``. Its ``kind`` is one of th
 - "degraded": the client's links or machine are slow or lossy, but it may still get results.
 
 This module also helps to detect outages. A client that waits long for a result suggests an outage,
-but a cut-off client would wait even if the network were healthy. So ``witnessed_us`` looks for a
-*witness*: a waiting client whose wait can only be blamed on the network.
+but a cut-off client would wait even if the network were healthy. So an outage needs a *witness*: a
+waiting client whose wait can only be blamed on the network.
 """
 
 from __future__ import annotations
@@ -45,11 +45,7 @@ _Change = tuple[Obstacle | None, Trigger | None]
 
 
 class Absences:
-    """Follows the clients' obstacles during a run, and turns them into absences.
-
-    A client that is down or cut off is absent for all that time. A degraded client may still be
-    served, so it is absent only while it waits for a late result.
-    """
+    """Follows the clients' obstacles during a run, and turns them into absences."""
 
     def __init__(
         self,
@@ -59,17 +55,15 @@ class Absences:
         late_us: int,
         censors: Censors,
     ) -> None:
-        """``availability`` tells which clients have which problem at present. ``users`` are the
-        clients that the scenario gives transactions to send. If there are fewer than two, all
-        clients count as users. A result is late if the client waits longer than ``late_us``."""
+        """``users`` are the clients that the scenario gives transactions to send. If there are
+        fewer than two, all clients count as users. A wait of more than ``late_us`` is late."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
         """``sent`` maps each waiting client to its requests: number -> time sent, oldest first."""
         self.censors: Final = censors
         self._late_us: Final = late_us
         self.users: Final = set(users if len(users) > 1 else availability.clients)
-        # The longest time that a client needs to reconnect and resend after its problem has ended.
-        self._recovery_us: Final = (
+        self._reconnect_and_resend_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
         )
         self.now: Mapping[NodeId, Obstacle] = {}
@@ -78,21 +72,17 @@ class Absences:
         """Whether no user can get a result. That is a failure of the service as a whole."""
         self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
         """Client -> time -> change of its obstacle. A later change at the same time overwrites."""
-        # Each ``Membership`` is a set of clients that remembers when they entered and left it.
         self._blocked: Final = Membership()
         """The clients that can get no result, because their requests or the replies are lost."""
         self._singled_out: Final = Membership()
         """The clients that a fault hits in particular, or whose entry nodes answer late."""
         self._non_witnesses: Final = Membership()
-        """The clients whose waits say nothing about the network."""
-        self._answered_us: Final[dict[NodeId, int]] = {}
-        """When each client got its latest result."""
+        self._last_result_us: Final[dict[NodeId, int]] = {}
         self._late_waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
         """For each client, the (time sent, time answered) of its late results."""
 
     def update(self, at_us: int, trigger: Trigger | None) -> None:
-        """Record the clients' obstacles after ``trigger``, such as the start of a fault, and decide
-        which clients can be witnesses.
+        """Record the clients' obstacles after ``trigger``, and decide which can be witnesses.
 
         If Bank A is cut off and Bank B is not, only Bank B can be a witness. But if all users are
         cut off, the service has failed, and each of them can be a witness of that outage.
@@ -102,11 +92,8 @@ class Absences:
         for client in {*before, *self.now}:
             if before.get(client) != self.now.get(client):
                 self._changes[client][at_us] = self.now.get(client), trigger
-        # ``blocked`` clients can get no result. ``singled_out`` clients are blocked or degraded by
-        # a fault that hits them in particular. ``lagging`` clients have entry nodes that are late.
         self._blocked.update(at_us, state.blocked)
         self._singled_out.update(at_us, state.singled_out.union(state.lagging))
-        # Normally, a client with a problem can't be a witness.
         excluded = state.blocked | state.singled_out
         # A problem that all users share is the service's. If the run has just one client, a fault
         # that is aimed at this client is still the client's own problem.
@@ -130,21 +117,17 @@ class Absences:
         return losses, dict(sorted(entry for user in users for entry in self.now[user].entry_nodes))
 
     def answered(self, node: NodeId, sent_us: int, at_us: int) -> None:
-        """Record that the client ``node`` got a result for the request that it sent at
-        ``sent_us``."""
-        self._answered_us[node] = at_us
+        self._last_result_us[node] = at_us
         if at_us - sent_us > self._late_us:
             self._late_waits.setdefault(node, []).append((sent_us, at_us))
 
-    def witnessed_us(self, at_us: int) -> int:
+    def next_witness_us(self, at_us: int) -> int:
         """Return the first time from ``at_us`` on at which a waiting client is a witness, assuming
         that nothing else happens. Return ``NEVER_US`` if there is no such time.
 
-        Usually a waiting client has had no problem, and the result is ``at_us`` itself.
-
-        Now suppose that Bank A is the only waiting client, and was cut off until 10:00:00. It may
-        need 4 seconds to reconnect and resend, so the result at 10:00:01 is 10:00:04. If Bank A
-        gets any result in those seconds, it has evidently recovered, and is a witness at once.
+        Usually a waiting client has had no problem, and the result is ``at_us`` itself. But suppose
+        that the only waiting client was cut off until 10:00:00, and may need 4 seconds to reconnect
+        and resend. It becomes a witness at 10:00:04, or as soon as it gets any result.
         """
         first_us = NEVER_US
         for node in (node for node in self._requests.sent if node not in self._availability.down):
@@ -153,50 +136,42 @@ class Absences:
                 continue
             # When the client's problem ended: ``NEVER_US`` if it lasts, negative if there was none.
             left_us = self._non_witnesses.left_us(node)
-            if left_us < max(at_us - self._recovery_us, self._answered_us.get(node, 0)):
+            if left_us < max(
+                at_us - self._reconnect_and_resend_us, self._last_result_us.get(node, 0)
+            ):
                 return at_us
-            first_us = min(first_us, left_us + self._recovery_us)
+            first_us = min(first_us, left_us + self._reconnect_and_resend_us)
         return first_us
 
     def excused_until_us(self, node: NodeId) -> int:
         """Return the time until which a client's own obstacle explains why it waits.
 
-        That is the end of the obstacle plus the time to reconnect and resend. If the client has had
-        a result since, it is just the end of the obstacle. The time is beyond any run's end while
-        the obstacle lasts, and negative if the client never had an obstacle.
+        The time is beyond any run's end while the obstacle lasts, and negative if there was none.
         """
         ended_us = NEVER_US if node in self.now else max(self._changes.get(node, [-NEVER_US]))
-        has_recovered = ended_us < self._answered_us.get(node, 0)
-        return ended_us if has_recovered else ended_us + self._recovery_us
+        has_recovered = ended_us < self._last_result_us.get(node, 0)
+        return ended_us if has_recovered else ended_us + self._reconnect_and_resend_us
 
     def are_only_some_clients(self, nodes: Collection[NodeId]) -> bool:
-        """Whether ``nodes`` contains only clients, and at least one user is not among them."""
         are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
         return are_clients and not self.users.issubset(nodes)
 
     def was_singled_out(self, node: NodeId, since_us: int) -> bool:
-        """Whether, at any time since ``since_us``, a fault has hit this client in particular, or
-        its entry nodes have answered late."""
         return self._singled_out.left_us(node) >= since_us
 
     def read(self, service: Service) -> dict[NodeId, list[Absence]]:
-        """Return each client's absences, in order of time. ``service`` describes the run so far:
-        its length, and the periods in which the network was working, overloaded or out of
-        service."""
+        """Return each client's absences in the run so far, in order of time."""
         healthy, now_us = ~service.of_network.spans("saturated", *OUTAGE_STATES), service.length_us
         return {node: [*self._absences_of(node, now_us, healthy)] for node in sorted(self._changes)}
 
     def _absences_of(self, node: NodeId, now_us: int, healthy: Spans) -> Iterator[Absence]:
         """Yield a client's absences. ``healthy`` has the times without an outage or overload.
 
-        A client that is down from 10:00 to 11:00 has an absence of that whole hour. A client that
-        is degraded in that hour may have just one late result, for which it waits from 10:20 to
-        10:22. Its absence is then those two minutes.
+        A client that is down from 10:00 to 11:00 is absent for that whole hour. A degraded client
+        may still be served, so it is absent only while it waits for a late result.
         """
-        # Collect the waits for late results, and the wait for the oldest request that is still
-        # open.
-        oldest_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
-        waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_us, now_us)))
+        oldest_open_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
+        waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_open_us, now_us)))
         # Each change ends the previous obstacle. An extra change at ``NEVER_US`` ends the last one.
         obstacle, from_us, began_by = None, 0, None
         for at_us, (new, trigger) in (*self._changes[node].items(), (NEVER_US, (None, None))):
@@ -205,20 +180,21 @@ class Absences:
             if obstacle and obstacle.kind != "degraded":
                 yield Absence(from_us, at_us, *obstacle, began_by, trigger)
             elif obstacle:
-                # The client was degraded. Keep its long waits in that period, but only while the
-                # network was healthy: in an outage, the client would have waited anyway.
+                # A wait during an outage doesn't count, since the client would have waited anyway.
                 parts = waits.between(from_us, at_us)
                 late = Spans((start, end) for start, end in parts if end - start > self._late_us)
                 yield from (Absence(start, end, *obstacle) for start, end in late & healthy)
             obstacle, from_us, began_by = new, at_us, trigger
 
-    def added_to(self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]) -> Service:
+    def with_client_downtime(
+        self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]
+    ) -> Service:
         """Return a copy of ``service`` with the downtime of the clients that lost the most time.
 
         The copy also lists the periods in which a client was down and cut off at once. Such a
         client would have had no results even if it had been running.
         """
-        totals = [_total(node, periods, service) for node, periods in absences.items()]
+        totals = [_client_downtime(node, periods, service) for node, periods in absences.items()]
         totals.sort(key=lambda client: (-client.down_us - client.cut_off_us, client.id))
         clients = tuple(
             total for total in totals[:MAX_CLIENTS] if total.down_us or total.cut_off_us
@@ -230,12 +206,11 @@ class Absences:
         return replace(service, clients=clients, down_and_cut_off=overlaps or UNSET)
 
 
-def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> ClientDowntime:
+def _client_downtime(node: NodeId, absences: Sequence[Absence], service: Service) -> ClientDowntime:
     """Add up a client's absences, as the time that it was down and the time that it was cut off.
 
     For example, 10 minutes down and 5 minutes with a failed entry node give a ``down_us`` of 10
-    minutes, and a ``cut_off_us`` and an ``entry_us`` of 5 minutes each. Fields that are ``UNSET``
-    are left out of the summary's JSON.
+    minutes, and a ``cut_off_us`` and an ``entry_us`` of 5 minutes each.
     """
     # Faults may rule out service for everybody, for example by leaving no quorum. That time is
     # reported once, as an outage, and isn't added to each client's time of being cut off.
@@ -243,7 +218,6 @@ def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> Clien
         (period.from_us, period.until_us) for period in service.periods if period.rules_out_service
     )
     cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~blockages
-    # Add up the time lost to entry nodes outside outages: in all, and by (entry node, its state).
     served = ~service.spans(*OUTAGE_STATES)
     entry_us, lost_by_state = 0, Counter[tuple[NodeId, str]]()
     for absence in (absence for absence in absences if absence.entry_nodes):
@@ -257,7 +231,6 @@ def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> Clien
         entry_us=entry_us or UNSET,
         # The pairs are sorted by lost time, so the dict keeps each node's most harmful state.
         entry_nodes=dict(sorted(lost_by_state, key=lost_by_state.__getitem__)) or UNSET,
-        # List the single absences too. An absence that still lasts is cut at the end of the run.
         absences=tuple(
             replace(absence, until_us=service.length_us, is_over=False)
             if absence.until_us == NEVER_US

@@ -101,7 +101,7 @@ class Gaps:
 
     def outages(self, now_us: int) -> list[Period]:
         """The sorted outages up to ``now_us``."""
-        is_blocked = self._blame_leader() and self._absences.witnessed_us(now_us) == now_us
+        is_blocked = self._blame_leader() and self._absences.next_witness_us(now_us) == now_us
         return append_uncovered(
             [*self._ended], self._outages(now_us, now_us if is_blocked else self._blocked_us)
         )
@@ -117,9 +117,9 @@ class Gaps:
     def update(self, at_us: int) -> None:
         """Begin or end the gap, according to the work that waits now."""
         is_changing = self._voting.is_changing and not self._absences.censors.explain_view_change()
-        witnessed_us = self._absences.witnessed_us(at_us)
-        self._follow_witnesses(at_us, witnessed_us)
-        since_us = at_us if is_changing else witnessed_us
+        next_witness_us = self._absences.next_witness_us(at_us)
+        self._follow_witnesses(at_us, next_witness_us)
+        since_us = at_us if is_changing else next_witness_us
         if since_us == NEVER_US:
             self._end(at_us)
         self._begin(since_us)
@@ -207,12 +207,12 @@ class Gaps:
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
 
-    def _follow_witnesses(self, at_us: int, witnessed_us: int) -> None:
-        """Update ``_waits``. ``witnessed_us`` is the next time at which a witness waits."""
-        if witnessed_us > at_us > self._waits_since_us:
+    def _follow_witnesses(self, at_us: int, next_witness_us: int) -> None:
+        """Update ``_waits``. ``next_witness_us`` is the next time at which a witness waits."""
+        if next_witness_us > at_us > self._waits_since_us:
             self._waits.append((self._waits_since_us, at_us))
-        is_waiting = witnessed_us == at_us
-        self._waits_since_us = min(self._waits_since_us, at_us) if is_waiting else witnessed_us
+        is_waiting = next_witness_us == at_us
+        self._waits_since_us = min(self._waits_since_us, at_us) if is_waiting else next_witness_us
 
     # The current gap
 
@@ -266,7 +266,7 @@ class Gaps:
         is_abandoned = self._replaced is not None and self._replaced.kind == "leader-abandoned"
         if is_abandoned and self._absences.censors.explain_view_change():
             return  # only a censor is being replaced, so the next leader may serve at once
-        if self._absences.witnessed_us(at_us) == at_us:
+        if self._absences.next_witness_us(at_us) == at_us:
             self._blocked_us = at_us
 
     # The outages in a gap

@@ -162,7 +162,7 @@ class ServiceTracker:
         absences = self.absences.read(service)
         service = replace(service, periods=self._with_faults(periods, absences))
         service = replace(service, presumed_us=self._presumed_us(service) or UNSET)
-        return self.absences.added_to(service, absences)
+        return self.absences.with_client_downtime(service, absences)
 
     def with_resumption(self, service: Service) -> Service:
         """Marks the last outage of a run as over, if service resumed just as the run stopped."""

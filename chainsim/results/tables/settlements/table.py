@@ -270,7 +270,7 @@ class SettlementLog:
         blocking = self.register.blocking
         return SettlementTable(
             rows=[
-                deadlines.judge(blocking.refused(attempts.planned(trades.followed(row))))
+                deadlines.judge(blocking.with_refusal_cause(attempts.planned(trades.followed(row))))
                 for row in filter(wanted, rows)
             ],
             clock=clock,

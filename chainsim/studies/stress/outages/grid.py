@@ -21,7 +21,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.values.window import has_real_days
-from chainsim.runs.baseline import BESIDE
+from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.studies.planning.variation import MAX_GRID, Point, grid
 from chainsim.studies.stress.outages.key_times import (
     auction_times,
@@ -33,12 +33,12 @@ from chainsim.studies.stress.outages.key_times import (
 from chainsim.studies.stress.outages.planned import DAY_PATH, PlannedOutage, Target
 from chainsim.studies.stress.outages.ranges import EVERY, open_periods, starts_us
 from chainsim.studies.stress.outages.targets import (
-    PAIRED,
+    MAX_PAIRED_INSTITUTIONS,
     default_entry_nodes,
     is_pairs,
+    partly_tested_notes,
     selectors_of,
     sole_leaders,
-    untested_halves,
 )
 from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
 from chainsim.support.exit_codes import Refused
@@ -57,17 +57,17 @@ RECOVERY_US: Final = 30 * MINUTE_US
 """The time for which a run must go on after an outage. A payment that still waits at the end of a
 run counts as failed, so a run that ends too early would invent failures."""
 _SHORT_CRASH: Final = 'faults=[{kind="crash",for="5s"}]'
-OTHER_TESTS: Final = (
+RUN_VARY_HINT: Final = (
     f"Use run --vary instead, as in: --set {for_shell(_SHORT_CRASH)} "
     f"--vary {for_shell('faults[0].node=every:validator')} "
     f"--vary {for_shell('faults[0].at=every:10s')}"
 )
-SEVERAL_DAYS: Final = (
+SEVERAL_DAYS_HINT: Final = (
     "To compare the logs of several dates, vary calendar.start with them, as in --vary "
     "calendar.start=2027-03-15,2027-03-16, and write the scenario's times as durations, "
     'like "20h".'
 )
-TOO_MANY: Final = (
+TOO_MANY_OUTAGES: Final = (
     f"this test would have more outages than the limit of {MAX_GRID:,}; raise --every, or choose "
     "fewer --targets"
 )
@@ -96,21 +96,17 @@ class OutageGrid:
         self.overrides: Point = (
             f'faults=[{{kind="crash",for="{show_duration(length_us)}"}}]',
             "expect.sometimes=[]",
-            BESIDE,
+            WITH_BASELINE,
         )
-        """The overrides that all runs share. They replace the scenario's faults with one crash,
-        drop its demands that certain events occur, and ask for a comparison with the run without
-        faults (``BESIDE``). Each outage adds the target and the start of the crash."""
+        """The overrides that all runs share. Each outage adds the crash's target and start."""
         self.notes: Final[list[str]] = []
         """Sentences on the choices that were made for the user."""
         self.gaps: Final[list[str]] = []
         """Sentences on outages that were left out, which a reader of the findings must know."""
         self.has_pairs = False
         """Whether the user also asked for outages of two institutions at once; see ``pairs``."""
-        # Load each case's scenario. A case is a ``PlannedOutage`` that has no target or start yet.
         scenarios = {case: _load_case(load, case) for case in _cases(varied)}
 
-        # Choose the start times of each day, from the scenarios of all its remedies.
         days: dict[Point, list[Scenario]] = {}
         for case, scenario in scenarios.items():
             days.setdefault(case.day, []).append(scenario)
@@ -128,13 +124,12 @@ class OutageGrid:
         )
 
         self.outages: Final[list[PlannedOutage]] = []
-        # Combine each case's targets with its start times. A selector is the text that names a
-        # target, such as "city:nairobi". A moment is a start as a date and a time of day.
+        # A selector names a target, such as "city:nairobi". A moment is a date and a time of day.
         for case, scenario in self._by_case.items():
             selectors = self._selectors(scenario, targets)
             times_us = self._starts_that_fit(scenario, starts[case.day], last_us[case])
             if len(self.outages) + len(selectors) * len(times_us) > MAX_GRID:
-                raise Refused(TOO_MANY)
+                raise Refused(TOO_MANY_OUTAGES)
             moments = list(filter(None, map(clock_of(scenario).moment, times_us)))
             for selector, moment in product(selectors, moments):
                 self.outages.append(replace(case, target=(selector,), starts=(moment,)))
@@ -157,12 +152,12 @@ class OutageGrid:
     def pairs(self, institutions: Sequence[Target]) -> list[PlannedOutage]:
         """Return outages in which two institutions are down together.
 
-        ``institutions`` is sorted with the most harmful first, and only the first ``PAIRED`` are
-        used. If the grid has bank A down at 10:00, and also bank B, the result has both down then.
+        ``institutions`` is sorted with the most harmful first. If the grid has bank A down at
+        10:00, and also bank B, the result has both down then.
         """
         known = set(self.outages)
         outages = []
-        for first, second in combinations(institutions[:PAIRED], 2):
+        for first, second in combinations(institutions[:MAX_PAIRED_INSTITUTIONS], 2):
             for outage in self.outages:
                 # A case may lack one of the two institutions, and then gets no such pair.
                 if outage.target == first and replace(outage, target=second) in known:
@@ -180,7 +175,7 @@ class OutageGrid:
         except UnitError:
             raise Refused(f"{scenario.name} ends before its market opens; raise duration") from None
         except Refused:
-            raise Refused(TOO_MANY) from None
+            raise Refused(TOO_MANY_OUTAGES) from None
         times = [*auction_times(scenario), *closes(scenario)]
         return with_covering_starts(regular, self.length_us, times)
 
@@ -189,8 +184,7 @@ class OutageGrid:
 
         Every remedy gets the starts of all the others. Suppose that one closes at 17:00 and another
         at 18:00. The later close helps if an outage ends between these times, so such an outage is
-        added if it is missing. An outage that would end exactly at a close starts a minute earlier
-        (``clear_of_close``); ``moved`` says why.
+        added if it is missing. ``moved`` explains ``clear_of_close``.
         """
         length_us = self.length_us
         starts_us = [us for scenario in scenarios for us in self._starts_us(scenario, step_us)]
@@ -210,7 +204,6 @@ class OutageGrid:
         That is the time of the last planned transaction, or the market's last close if that is
         earlier. The result is 0 if the run already has room for any outage in opening hours.
         """
-        # The periods are (opening, close), and ``business_of`` lists (time, transaction).
         *_, (_, open_until_us) = open_periods(scenario, 0, scenario.duration)
         if open_until_us <= latest_start_us(scenario.duration, self.length_us):
             return 0
@@ -245,11 +238,7 @@ class OutageGrid:
     def _starts_that_fit(
         self, scenario: Scenario, times_us: Sequence[int], last_business_us: int
     ) -> list[int]:
-        """Return those of the starts ``times_us`` that leave the run time to recover.
-
-        If a start or ``last_business_us`` is too late for that, ``gaps`` tells the user that late
-        outages were not tested. Raises ``Refused`` if every start is too late.
-        """
+        """Return the starts that leave the run time to recover, and report others in ``gaps``."""
         clock = clock_of(scenario)
         latest_us = latest_start_us(scenario.duration, self.length_us)
         fitting = [at_us for at_us in times_us if at_us <= latest_us]
@@ -273,7 +262,6 @@ class OutageGrid:
         ``requested`` has the words of ``--targets``. A word is a single target, such as "bank-a",
         or a kind: "city" stands for every city. The word "pairs" asks for pairs of institutions.
         """
-        # By default, test each city and each party (a participant of the market, such as a bank).
         if not requested:
             kinds = ["city", "party"]
             if not stated_cities(scenario):
@@ -291,8 +279,7 @@ class OutageGrid:
             # the user lists fewer than two institutions, test every party singly too.
             if sum(PlannedOutage(target=(selector,)).is_institution for selector in selectors) < 2:
                 selectors = selectors_of(scenario, [*requested, "party"])
-        # A bank may run both a validator and its own system. Say so if only one of them is tested.
-        self.gaps.extend(untested_halves(scenario, requested, selectors))
+        self.gaps.extend(partly_tested_notes(scenario, requested, selectors))
         return selectors
 
 
@@ -315,16 +302,16 @@ def _cases(varied: Varied) -> Iterator[PlannedOutage]:
 
 
 def _load_case(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
-    """Load a case's scenario without its faults. Raises ``Refused`` if it can't be
-    stress-tested."""
     try:
         scenario = load((*overrides, *case.settings, *WITHOUT_FAULTS))
     except Refused as error:
-        raise Refused(f"{error}\n{SEVERAL_DAYS}") if case.day else error from None
+        raise Refused(f"{error}\n{SEVERAL_DAYS_HINT}") if case.day else error from None
     if not has_assets(scenario):
-        raise Refused(f"{scenario.name} has no assets that an outage could hold up. {OTHER_TESTS}")
+        raise Refused(
+            f"{scenario.name} has no assets that an outage could hold up. {RUN_VARY_HINT}"
+        )
     # A scenario may compress a business day into seconds. An outage of hours makes no sense there.
     if not has_real_days(scenario):
         problem = f'stress needs real days (calendar.day = "24h"), which {scenario.name} lacks'
-        raise Refused(f"{problem}. {OTHER_TESTS}")
+        raise Refused(f"{problem}. {RUN_VARY_HINT}")
     return scenario

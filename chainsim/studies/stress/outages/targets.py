@@ -32,7 +32,7 @@ from scenarios.schema import Scenario
 from scenarios.values.units import UnitError
 
 PAIRS: Final = "pairs"
-PAIRED: Final = 5
+MAX_PAIRED_INSTITUTIONS: Final = 5
 """The word ``pairs`` tests any two of this many most critical institutions failing together."""
 SOFTWARE: Final = "software"
 """The word for a bug that takes down all validators together, even at their standby sites."""
@@ -121,7 +121,7 @@ def _named(market: Scenario, word: str) -> str:
     raise Refused(f'--targets: {market.name} has no party, validator or city "{word}"{hint}')
 
 
-def untested_halves(market: Scenario, words: Sequence[str], tested: list[str]) -> Iterator[str]:
+def partly_tested_notes(market: Scenario, words: Sequence[str], tested: list[str]) -> Iterator[str]:
     """Yield a sentence for each institution that the words name, if they test only its validator
     or only its own system."""
     singles = (word for word in words if word.removeprefix(EVERY) not in (*TARGETS, PAIRS))

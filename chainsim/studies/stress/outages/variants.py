@@ -16,7 +16,7 @@ from datetime import datetime
 from itertools import product, starmap
 from typing import Final
 
-from chainsim.runs.baseline import BESIDE, is_comparison
+from chainsim.runs.baseline import WITH_BASELINE, is_comparison
 from chainsim.studies.planning.variation import Point, RunRow, grid, require_small_grid
 from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.outages.ranges import expanded, is_range
@@ -101,9 +101,8 @@ class Variants:
         default = BY_MONEY if has_assets(first) else BY_WAIT
         self.figure: Final = rank or (default if self.is_stress_test else None)
         """The figure by which the runs are ranked; None if they keep their order."""
-        # A comparison needs the run without faults too, which the override ``BESIDE`` asks for.
         compares = self.is_stress_test or is_comparison(rank or "")
-        self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
+        self._implied: Final = (WITH_BASELINE,) if compares and not first.expect.beside else ()
         if self._implied:
             first = load((*points[0], *self._sites(points[0]), *self._implied))
         self.scenarios: Final = {points[0]: first}

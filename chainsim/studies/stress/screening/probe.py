@@ -53,14 +53,11 @@ from scenarios.workload.base import Submission
 
 PHASE_ANSWERS: Final = 40
 """The length of a shortened phase, as a multiple of the time in which a healthy network answers."""
-STREAM: Final = 48
-"""The number of requests in the stream that measures the speed in one phase. It is also the maximum
-number of clients that send requests."""
+STREAM_LENGTH: Final = 48
+"""The number of requests that measure the speed in one phase, and the most clients that send."""
 REQUESTS_PER_BLOCK: Final = 4
-"""The number of a stream's requests that are sent in one block interval."""
 MIN_SPACING_US: Final = 5_000
-"""The shortest time between two requests of a stream."""
-BURST: Final = 400
+BURST_SIZE: Final = 400
 """The number of simultaneous requests that measure the throughput."""
 
 
@@ -92,35 +89,26 @@ class Probe:
         self._market: Final = market
         # A healthy network answers a request within ``late_us``.
         self._phase_us: Final = PHASE_ANSWERS * market.measurement.service.late_us
-        # ``market.clients`` maps each client node to its party. Only the parties that are on the
-        # ledger from the start send requests.
         registered = {party.id for party in market.genesis.parties}
         senders = [id_ for id_ in market.clients.values() if id_ in registered]
-        self._senders: Final = senders[:STREAM]
+        self._senders: Final = senders[:STREAM_LENGTH]
         self._measured: Final[dict[tuple[tuple[Fault, ...], int], OutageSchedule]] = {}
-        """A cache for ``_probe``: (shortened faults, time allowed for recovery) -> the schedule, in
-        the times of the short run."""
-        self._first_waits_us: Final[dict[Fault, int]] = {}
-        """A cache for ``_dead_leader``: fault -> how long the first request after it waited."""
+        """(Shortened faults, time for recovery) -> the schedule, in the short run's times."""
+        self._dead_leader_waits_us: Final[dict[Fault, int]] = {}
 
     def health(self) -> Health | None:
-        """Measure the speed without faults; None if the network doesn't answer in time.
-
-        The run has a steady stream of requests for the pace, and then a burst for the throughput.
-        """
+        """Measure the speed without faults; None if the network doesn't answer in time."""
         burst_us = self._phase_us
-        times_us = (*self._stream_us(0), *[burst_us] * BURST)
+        times_us = (*self._stream_us(0), *[burst_us] * BURST_SIZE)
         requests, _ = self._run((), times_us, 2 * burst_us)
         pace = self._pace(0, requests.rows)
-        # The rows after the stream's are the burst. ``final_us`` is when a client had its result.
-        ends_us = [row.final_us for row in requests.rows[STREAM:] if row.final_us]
+        ends_us = [row.final_us for row in requests.rows[STREAM_LENGTH:] if row.final_us]
         return Health(pace, (max(ends_us) - burst_us) // len(ends_us)) if pace and ends_us else None
 
     def schedule(self, faults: Sequence[Fault]) -> OutageSchedule:
         """Probe the faults, which must all be outages with fixed times, and return their effect.
 
-        Usually one run with shortened phases is enough, as in the module's example. Three
-        situations need the faults at their full length:
+        Usually one run with shortened phases is enough. Three situations need the full length:
 
         - A node moves to its standby site after a set time, which a shortened fault may not reach.
         - The service stays halted until a fault ends. Recovery may take longer after a longer halt.
@@ -137,10 +125,8 @@ class Probe:
         ]
         if not outages:
             return OutageSchedule()
-        # The first run has shortened phases. If a node may move to its standby site, the phases
-        # keep their length: ``NEVER_US`` is a huge time that stands for infinity.
         longest_us = NEVER_US if self._switch_times_us(outages) else self._phase_us
-        edges_us, probed = _edges_us(outages), self._probe(outages, longest_us)
+        edges_us, probed = _starts_and_ends_us(outages), self._probe(outages, longest_us)
         # Did the service stay halted for the rest of a phase? If so, every client is unserved one
         # microsecond before some fault starts or ends.
         stays_halted = any(
@@ -156,10 +142,8 @@ class Probe:
             turns = range(len(self._market.context.committee.leaders))
             schedules = (self._probe(outages, NEVER_US, turn) for turn in turns)
             worst = max(schedules, key=lambda schedule: schedule.longest_halt_us(NEVER_US))
-            # ``doubled`` is the period in which the quorum waited out a doubled time-out, or None.
             if worst.doubled:
                 return self._delay_recovery(worst, worst.doubled, edges_us)
-        # The recovery from a lasting halt depends on the halt's length, so probe at full length.
         if stays_halted:
             return self._probe(outages, NEVER_US)
         # One fault caused a brief halt, so it may have taken down the leader.
@@ -167,7 +151,7 @@ class Probe:
             return replace(probed, dead_leader=self._dead_leader(outages[0]))
         return probed
 
-    def steps_us(self, schedule: OutageSchedule) -> list[int]:
+    def timer_starts_us(self, schedule: OutageSchedule) -> list[int]:
         """Return the sorted times of the planned transactions that could start the validators'
         timers during a halt. ``schedule`` must have a wait for a doubled time-out.
 
@@ -187,12 +171,9 @@ class Probe:
         Validators start their timers only when a request waits. The probe sends a request as soon
         as the fault starts, but the market's next transaction may come 5 s later. All rounds then
         begin 5 s later, and the wait for the doubled time-out (``doubled``) ends 5 s later too.
-
-        ``edges_us`` are the sorted starts and ends of the faults.
         """
         halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
-        first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
-        # With a delay of more than ``slack_us``, the quorum would return in an earlier round.
+        first_us = next((us for us in self.timer_starts_us(schedule) if us >= halted_us), halted_us)
         delay_us = min(first_us - halted_us, doubled.slack_us)
         # Only the times after the middle of the wait move, so the wait keeps its start.
         middle_us = (doubled.from_us + doubled.until_us) // 2
@@ -205,7 +186,7 @@ class Probe:
 
         return schedule.moved(delayed)
 
-    def _doubled(self, outage: Outage | None) -> Doubled | None:
+    def _doubled_timeout_wait(self, outage: Outage | None) -> Doubled | None:
         """Return the part of the outage in which a quorum was back, but waited for a doubled
         time-out. Returns None if the outage had no such part.
 
@@ -217,7 +198,6 @@ class Probe:
         if outage is None or (wait := outage.doubled) is None:
             return None
         rules, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
-        # Subtract the time-outs of all earlier rounds from the time since the outage began.
         age_us, rounds = wait.from_us - outage.from_us, 0
         while age_us >= (length_us := rules.timeout_us(first_us, rounds)):
             age_us -= length_us
@@ -237,7 +217,6 @@ class Probe:
             return []
         world, times_us = self._market.world, set()
         for fault in faults:
-            # Start from all hosts with a standby site, then narrow down to the fault's targets.
             hosts = world.faults.standbys.hosts
             if not isinstance(fault, Partition):  # a partition may cut off nodes it doesn't name
                 hosts = list(Selection(world, "", fault).hosts(fault.selectors()))
@@ -257,13 +236,12 @@ class Probe:
         heartbeats reveal a dead leader at once.
         """
         phase_us = self._phase_us
-        # Start the fault well before any request, and measure the shortest wait for an execution.
         endless = replace(fault, at=phase_us // 2, until=None)
-        if endless not in self._first_waits_us:
+        if endless not in self._dead_leader_waits_us:
             requests, _ = self._run((endless,), [phase_us] * len(self._senders), 2 * phase_us)
             waits_us = [row.executed_us - phase_us for row in requests.rows if row.executed_us]
-            self._first_waits_us[endless] = min(waits_us, default=0)
-        wait_us = self._first_waits_us[endless]
+            self._dead_leader_waits_us[endless] = min(waits_us, default=0)
+        wait_us = self._dead_leader_waits_us[endless]
         if wait_us <= self._market.measurement.service.late_us:
             return None
         # The leader is back when the fault ends, or when it moves to its standby site.
@@ -282,14 +260,13 @@ class Probe:
         """
         market = self._market
         empty_us = market.context.conduct.empty_block_us
-        # Choose how to get those first blocks. If the protocol makes empty blocks often enough,
-        # just wait for them. Otherwise, send one request for each block.
+        # If the protocol makes empty blocks often enough, just wait for those first blocks.
         if empty_us is not None and empty_us < self._phase_us:
             block_us, request_count = max(empty_us, market.parameters.block_interval_us), 0
         else:
             block_us, request_count = market.measurement.service.late_us, turn
         # Move the starts and ends of the faults to the start of the run, and shorten the gaps.
-        scenario_us = _edges_us(faults)
+        scenario_us = _starts_and_ends_us(faults)
         lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(scenario_us))
         probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
         to_probed = dict[int | None, int](zip(scenario_us, probed_us, strict=True))
@@ -299,35 +276,29 @@ class Probe:
         )
         recovery_us = min(longest_us, self._market.scenario.duration)
         if (key := (moved, recovery_us)) not in self._measured:
-            before_us = [(number + 1) * block_us for number in range(request_count)]
-            self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, before_us)
+            warm_up_us = [(number + 1) * block_us for number in range(request_count)]
+            self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, warm_up_us)
 
         def to_scenario_time(at_us: int) -> int:
-            """Map a time of the short run back to the scenario's time."""
             phase = max(0, bisect_right(probed_us, at_us) - 1)
             return min(NEVER_US, at_us - probed_us[phase] + scenario_us[phase])
 
         return self._measured[key].moved(to_scenario_time)
 
     def _measure(
-        self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
+        self, faults: tuple[Fault, ...], duration_us: int, warm_up_us: list[int]
     ) -> OutageSchedule:
         """Simulate the faults at their given times, and build a schedule from how the requests
-        fared.
-
-        ``before_us`` are the times of extra requests, which make blocks before the first fault.
-        """
+        fared. The requests at ``warm_up_us`` make blocks before the first fault."""
         # A possible move to a standby site begins a phase too. A phase that is too short for a
         # stream of requests gets no speed measurement.
-        edges_us = sorted({*_edges_us(faults), *self._switch_times_us(faults)})
+        edges_us = sorted({*_starts_and_ends_us(faults), *self._switch_times_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
         long_phases_us = [start for start, end in phases if end - start >= self._phase_us]
-        # Every client sends just after each fault starts, and each long phase gets a stream.
         times_us = [at_us for at_us in starts_us for _ in self._senders]
         times_us += (at_us for from_us in long_phases_us for at_us in self._stream_us(from_us))
-        requests, conditions = self._run(faults, sorted(before_us + times_us), duration_us)
-        # Build the schedule, leaving out whatever happened before the first fault.
+        requests, conditions = self._run(faults, sorted(warm_up_us + times_us), duration_us)
         conditions = [change for change in conditions if change.at_us >= edges_us[0]]
         paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in long_phases_us))
         # ``of_network`` has the outages of the whole service, as opposed to those of one client.
@@ -337,10 +308,9 @@ class Probe:
         )
         return OutageSchedule(
             halts=halts.between(edges_us[0], NEVER_US),
-            doubled=self._doubled(requests.service.of_network.longest_outage()),
+            doubled=self._doubled_timeout_wait(requests.service.of_network.longest_outage()),
             changes=[*conditions, *paces],
             unserved=self._unserved(requests, conditions, starts_us),
-            # The periods in which each node was down or cut off.
             away={
                 node: spans.between(edges_us[0], NEVER_US) for node, spans in requests.away.items()
             },
@@ -355,7 +325,6 @@ class Probe:
         start of a fault. ``starts_us`` are the times of those requests. A client that sent no
         request is taken to wait during every outage of the service.
         """
-        # ``Membership`` records the periods in which each node is in a set, here the offline nodes.
         offline, waits = Membership(), defaultdict(list)
         for change in conditions:
             offline.update(change.at_us, change.offline)
@@ -373,13 +342,12 @@ class Probe:
         starts half a shortened phase later, so that the network has time to settle."""
         interval_us = self._market.parameters.block_interval_us
         step_us = max(MIN_SPACING_US, interval_us // REQUESTS_PER_BLOCK)
-        return range(edge_us + self._phase_us // 2, NEVER_US, step_us)[:STREAM]
+        return range(edge_us + self._phase_us // 2, NEVER_US, step_us)[:STREAM_LENGTH]
 
     def _pace(self, edge_us: int, rows: Iterable[RequestRow]) -> Pace | None:
         """Compute the network's speed from the stream of the phase that begins at ``edge_us``.
 
-        ``rows`` has one entry for each request of the run. Returns None if no request of the stream
-        got its result within the length of a shortened phase.
+        Returns None if no request of the stream got its result within a shortened phase.
         """
         stream_us, end_us = self._stream_us(edge_us), edge_us + self._phase_us
         # ``agreements_us``: a block's execution time -> how long after its proposal that was.
@@ -396,13 +364,12 @@ class Probe:
         # The time from the first block to the last gives the block interval. If there is only one
         # block, use the time from the first request to that block.
         span_us = max(agreements_us) - min(agreements_us) or max(agreements_us) - stream_us[0]
-        # A client that got no reply in the stream is given the median delay.
-        usual_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
+        median_replies_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
         return Pace(
             at_us=edge_us,
             interval_us=span_us // max(1, len(agreements_us) - 1),
             agreement_us=median_low(agreements_us.values()),
-            links_us=usual_us | replies_us,
+            links_us=median_replies_us | replies_us,
         )
 
     def _run(
@@ -436,7 +403,6 @@ class Probe:
         world, availability = run.world, run.context.availability(run.world.faults.fault)
 
         def note_change(record: Record) -> None:
-            """Save the network's state after each event that may have changed it."""
             if availability.follow(record):
                 conditions.append(conditions_of(record.at_us, availability))
 
@@ -452,6 +418,5 @@ class Probe:
         return table, conditions
 
 
-def _edges_us(faults: Iterable[Fault]) -> list[int]:
-    """The sorted times at which the faults start (``at``) or end (``until``, if they do end)."""
+def _starts_and_ends_us(faults: Iterable[Fault]) -> list[int]:
     return sorted({us for fault in faults for us in (fault.at, fault.until) if us is not None})

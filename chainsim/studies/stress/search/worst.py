@@ -177,7 +177,7 @@ def finalists(
         if schedule.doubled:
             leaders = screening.setup.context.committee.leaders
             count = rivals[target] = STARTS_PER_LEADER * len(leaders)
-            steps_us = screening.probe.steps_us(schedule)
+            steps_us = screening.probe.timer_starts_us(schedule)
             starts_us = search.early_starts(steps_us, schedule.doubled.slack_us)[:count]
             starts_us += search.worst_starts(results[target], count)
             chosen += ((target, start_us) for start_us in starts_us)

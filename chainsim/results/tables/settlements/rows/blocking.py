@@ -42,8 +42,8 @@ class Blocking:
     """Records the orders that the ledger executes, and blames failed settlements on them.
 
     The caller first passes the scenario's transactions to ``follow_moves``, and then each of the
-    ledger's receipts to ``on_receipt``. The methods ``on_ledger`` and ``refused`` take a settlement
-    (a ``Movement``, called ``row``), and return it with the order to blame in ``blocked_by``.
+    ledger's receipts to ``on_receipt``. The ``with_…`` methods take a settlement (a ``Movement``,
+    called ``row``), and return it with the order to blame in ``blocked_by``.
     """
 
     def __init__(self, books: Books) -> None:
@@ -60,8 +60,7 @@ class Blocking:
         """Party -> the order that replaced the party's original key. The party's client still signs
         with the original key, so its requests fail."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
-        """(party, topic, scope) of a claim -> the order that revoked it. A claim is an attestation
-        about a party, such as that its identity is verified; see ``claims_needed``."""
+        """Claim (see ``claims_needed``) -> the order that revoked it."""
         self._minting_bans: Final[dict[tuple[str, str], AuthorityOrder]] = {}
         """(party, currency) -> the order that revoked the party's right to mint that currency."""
         self._limit_orders: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
@@ -71,9 +70,7 @@ class Blocking:
         """Series -> all orders that halted its trading, including halts that were lifted."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
         """Series -> the times at which its limits on holders were changed."""
-        self._trade_matches: Final = set[Digest]()
-        """The digests of the DVP_MATCH requests, each of which put a trade into the ledger's
-        settlement queue."""
+        self._dvp_match_digests: Final = set[Digest]()
         self.planned_accounts: Final[dict[str, Account]] = {}
         """The new accounts of the scenario's moves by id, whether or not they are open yet."""
         self._former_accounts: Final = defaultdict[str, set[str]](set)
@@ -105,28 +102,25 @@ class Blocking:
         return bool(self._latest_orders or self._limit_orders or books.orders or books.full_freezes)
 
     def on_receipt(self, receipt: Receipt, request: Request, at_us: int) -> None:
-        """Process the result of one transaction. If it succeeded and is an order, record the order.
-        If it failed, record the order that caused the failure, if there is such an order."""
+        """Record an order that succeeded, or the order that made a transaction fail."""
         if receipt.code == codes.OK:
             if receipt.type == "SERIES_RESTRICT":
                 self._note_limits(receipt, body_in(request), at_us)
             elif receipt.type in tx.RESTRAINTS:  # the types of transaction that are orders
                 self._note_order(receipt, body_in(request))
-            # A new claim or a new right to mint cancels the earlier revocation.
             elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
             elif receipt.type == "MINTER_AUTHORISE":
                 if isinstance(grant := body_in(request), tx.MinterAuthorise):
                     self._minting_bans.pop((grant.party, grant.limit.asset), None)
             elif receipt.type == "DVP_MATCH":
-                self._trade_matches.add(request.digest)
+                self._dvp_match_digests.add(request.digest)
             if receipt.type in ("FREEZE", "UNFREEZE"):
                 self._note_freezes(at_us)
         elif self._has_orders:
             self._note_refusal(receipt, request)
 
     def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
-        """Record an order that the ledger has just executed."""
         # A move uses the same transaction as a seizure, but the owner loses nothing.
         if changes_custodian(self._books, body):
             return
@@ -143,8 +137,7 @@ class Blocking:
             order = replace(order, reference=body.series)
             self._halts[body.series].append(order)
         elif isinstance(body, tx.KeyRecover):
-            # The party is locked out if the new key differs from its key at the start of the run.
-            # An order that restores the original key ends the lockout.
+            # An order that restores the party's original key ends the lockout.
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
             if any(party.id == target and party.public_key != body.public_key for party in parties):
@@ -152,7 +145,6 @@ class Blocking:
         self._latest_orders[receipt.type, target] = self._latest_orders[receipt.type, ""] = order
 
     def _note_limits(self, receipt: Receipt, body: tx.Body | None, at_us: int) -> None:
-        """Record an order that sets or removes limits on the holders of a series."""
         if not isinstance(body, tx.SeriesRestrict):
             return
         self.restrictions_us[body.series].append(at_us)
@@ -184,7 +176,6 @@ class Blocking:
         """
         body = body_in(request)
         key: Digest | str = request.digest
-        # Work out which transfers the request was meant to bring about.
         legs: list[Leg] = []
         if isinstance(body, tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
             # A trade takes several requests, so the cause is recorded under the trade's id.
@@ -214,22 +205,19 @@ class Blocking:
         )
         return sale.security.terms.id if sale else ""
 
-    def on_ledger(self, row: Movement) -> Movement:
+    def with_blocking_orders(self, row: Movement) -> Movement:
         """Return ``row`` with the orders that block it in the ledger's present state.
 
-        This is for an obligation that the ledger has accepted, such as a queued payment. It is
-        called when the obligation ends, or at the end of the run if the obligation still waits.
-
-        For example, a payment from Bank A waits in the queue while A's account is frozen. The
-        result's ``blocked_by`` then has the freeze. That field has one entry for each blocked
-        account in ``row.amounts``, since a row such as a coupon pays many accounts.
+        This is for an obligation that the ledger has accepted, such as a queued payment from a
+        frozen account. It is called when the obligation ends, or else at the end of the run.
+        ``blocked_by`` has an entry for each blocked account, since a coupon pays many accounts.
         """
         # A row that has settled, or that was never meant to settle (is void), needs no reason.
         if not self._has_orders or row.settled_us is not None or row.is_void:
             return row
         code = row.ending.code if row.ending else ""
         # A queued payment or trade waits silently, so it can be blocked without an error code.
-        is_queued = row.kind == "payment" or row.paid_by in self._trade_matches
+        is_queued = row.kind == "payment" or row.paid_by in self._dvp_match_digests
         orders = {}
         for account in row.amounts:
             order = None
@@ -243,12 +231,11 @@ class Blocking:
                 orders[account] = order
         return replace(row, blocked_by=orders) if orders else row
 
-    def refused(self, row: Movement) -> Movement:
+    def with_refusal_cause(self, row: Movement) -> Movement:
         """Return ``row`` with the order that made one of its requests fail. Called after the run.
 
-        Normally ``on_receipt`` has already found the order. For example, it saw a payment refused
-        while the payer was frozen. In three other cases, the order is inferred here: a halted
-        series, a replaced key, and a freeze that prevented a move.
+        Normally ``on_receipt`` has already found the order. In three other cases, it is inferred
+        here: a halted series, a replaced key, and a freeze that prevented a move.
         """
         if row.settled_us is not None or row.blocked_by:
             return row
@@ -258,8 +245,7 @@ class Blocking:
         order = self._refusal_causes.get(origin.digest if origin else row.opened_by)
         if row.kind == "trade":  # ``reference`` is the trade's id
             order = order or self._refusal_causes.get(row.reference)
-        # The settlement, or an attempt at it, failed because the series was halted. The error code
-        # doesn't say by which order, so name the order only if there is just one candidate.
+        # The error code doesn't say which order halted the series, so name only a sole candidate.
         ending, halts = row.ending or row.plan.attempt, self._halts.get(row.series, [])
         if ending and ending.code == codes.E_HALTED and len(set(halts)) == 1:
             order = order or halts[0]
@@ -267,7 +253,6 @@ class Blocking:
         # a request gets no result at all, or the code E_SIG if it was already in a block.
         if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
             order = order or self._lockouts.get(origin.plan.party)
-        # The request was given up without being sent, because a freeze prevented a move.
         if origin and origin.reason == codes.E_FROZEN and origin.refused_us:
             order = order or self._freeze_before_move(row, origin.refused_us)
         return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
@@ -286,10 +271,7 @@ class Blocking:
         return None
 
     def _account(self, id_: str) -> Account | None:
-        """Return an account of the ledger, or an account that a move has yet to open; else None.
-
-        An unopened account is returned only if the ledger knows its owner and its custodian.
-        """
+        """Return an account of the ledger, or an account that a move has yet to open; else None."""
         planned = self.planned_accounts.get(id_)
         if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
             return self._books.accounts.get(id_, planned)
@@ -306,9 +288,13 @@ class Blocking:
             # The leg may use an account that a move has failed to open. The ledger reports the
             # unknown account before it looks at any order, so the order need not fit the error.
             new_ids = self.planned_accounts.keys() & {leg.source, leg.target}
-            any_counts = not code or any(id_ not in self._books.accounts for id_ in new_ids)
-            for order in (*self._on_funds(leg), *self._on_status(leg), *self._on_claims(leg)):
-                if order and (any_counts or code in tx.RESTRAINTS[order.type].codes):
+            ignores_code = not code or any(id_ not in self._books.accounts for id_ in new_ids)
+            for order in (
+                *self._orders_on_funds(leg),
+                *self._orders_on_status(leg),
+                *self._orders_on_claims(leg),
+            ):
+                if order and (ignores_code or code in tx.RESTRAINTS[order.type].codes):
                     return order
             if order := self._limit_order(leg, code):
                 return order
@@ -332,8 +318,6 @@ class Blocking:
         # its original terms, the broken limit may not come from an order, so blame no order.
         if not (seller and buyer) or len(orders) < len(security.terms.rules.limits):
             return None
-        # ``may_pass`` yields the limits on ownership that the transfer would break.
-        # ``may_part_with`` objects if the seller's minimum holding period is still running.
         objections = chain(
             may_pass(books, security, seller.owner, buyer.owner, leg.amount),
             may_part_with(books, security, seller.owner, leg.amount),
@@ -347,7 +331,7 @@ class Blocking:
                 for authority, reference in sorted(self._books.full_freezes.get(target, ())):
                     yield AuthorityOrder("FREEZE", authority, reference)
 
-    def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
+    def _orders_on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
         """Yield the freezes and seizures that keep a leg's source account from paying.
 
         A freeze of the whole account always counts. An order that withholds a fixed amount counts
@@ -368,21 +352,17 @@ class Blocking:
         These include funds in the owner's former accounts, which a move would have brought along.
         """
         for id_ in (source, *sorted(self._former_accounts.get(source, ()))):
-            # A former account is completely frozen, so its whole balance is withheld.
             if id_ != source and (freeze := next(self._full_freezes(id_), None)):
                 yield self._books.balances.get((id_, asset, "free"), 0), freeze
-            # Fixed amounts are frozen. Their sum is attributed to the oldest of these freezes.
+            # The sum of the frozen amounts is attributed to the oldest of these freezes.
             if freezes := self._books.orders.get((id_, asset)):
                 yield sum(freezes.values()), AuthorityOrder("FREEZE", *next(iter(freezes)))
             if seized := self._seized[id_, asset]:
                 yield seized, self._latest_orders["FORCED_TRANSFER", id_]
 
-    def _on_status(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
-        """Yield the orders that stop a leg whatever the balances are: an owner is barred, a
-        custodian has lost its licence, the ledger is paused, or the series is halted.
-
-        The item is None if such a state exists, but no recorded order has caused it.
-        """
+    def _orders_on_status(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
+        """Yield the orders that stop a leg whatever the balances are. An item is None if no
+        recorded order has caused the state that stops the leg."""
         books = self._books
         for account in filter(None, map(self._account, (leg.source, leg.target))):
             if account.owner in books.barred:
@@ -395,9 +375,7 @@ class Blocking:
         if leg.asset in self._halts and books.securities[leg.asset].halted:
             yield self._halts[leg.asset][-1]
 
-    def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
-        """Yield the orders that revoked a claim which the leg needs, such as the attestation of the
-        receiver's identity."""
+    def _orders_on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
         books = self._books
         source, target = self._account(leg.source), self._account(leg.target)
         sender, receiver = (account.owner if account else "" for account in (source, target))
@@ -419,9 +397,7 @@ def claims_needed(
     """Return the claims (attestations about parties) that the ledger requires for a leg.
 
     Each claim is (party, topic, scope), where the scope is a series, or "" for a general claim.
-    Both owners always need a verified identity. ``rules`` are the transfer rules of the leg's
-    series, or None for cash. They may require further claims of the receiver, and an approval for
-    the sender.
+    ``rules`` are the transfer rules of the leg's series, or None for cash.
     """
     needed = [(sender, IDENTITY, ""), (receiver, IDENTITY, "")]
     if rules:

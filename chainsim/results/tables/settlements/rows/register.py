@@ -125,11 +125,11 @@ class Register:
         return [row for group in groups for row in group if row.amounts]
 
     def _waiting(self, row: Movement) -> Movement:
-        return self.blocking.on_ledger(self._with_deadline(row))
+        return self.blocking.with_blocking_orders(self._with_deadline(row))
 
     def _end(self, row: Movement, ending: Ending = _SETTLED) -> None:
         ending = replace(ending, at_us=self._now_us, day=self._today)
-        row = self.blocking.on_ledger(replace(row, ending=ending))
+        row = self.blocking.with_blocking_orders(replace(row, ending=ending))
         self.ended.append(replace(row, paid_by=self._request or row.paid_by))
         if row.is_owed and ending.kind == "settled":
             self._count_cash(row)
