@@ -238,6 +238,13 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     "Not judged" means that runs were made, but a check gave no verdict on them. "Not tested" means
     that a fault or feature never occurred. An example is "not judged in any run: liveness".
     """
+    yield from _unfinished_or_late_seeds(sweep)
+    yield from _missing_verdicts(sweep)
+    yield from _gaps_of_search(sweep)
+    yield from _untested_or_undecided(sweep)
+
+
+def _unfinished_or_late_seeds(sweep: SweepReport) -> Iterator[str]:
     # A resumed sweep couldn't reproduce a failure that was saved by the version ``recorded_by``.
     for group in sweep.groups:
         if group.recorded_by:
@@ -245,15 +252,13 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
                 f"not repeated: the failure of seed {group.seed} stands as version "
                 f"{group.recorded_by} recorded it"
             )
-    # The sweep was stopped early, by Ctrl-C or by its time limit. The line on the time limit has
-    # its own advice on how to continue.
     if sweep.interrupted_seeds:
+        # The line on the time limit has its own advice on how to continue.
         advice = "" if sweep.seeds_left else "; continue with --resume"
         yield f"interrupted and not judged: {_seeds(sweep.interrupted_seeds)}{advice}"
     if sweep.seeds_left:
         done = f"{sweep.runs:,} of {sweep.runs + sweep.seeds_left:,} seeds"
         yield f"the time limit ended the sweep after {done}; {_how_to_continue(sweep)}"
-    # Seeds that made progress, but missed the user's deadline. ``late_seeds`` has the first few.
     if sweep.late:
         seeds = ", ".join(map(str, sweep.late_seeds))
         more = " …" if sweep.late > len(sweep.late_seeds) else ""
@@ -261,14 +266,15 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
             f"late: {sweep.late:,} of {sweep.runs:,} seeds miss expect.within under the added "
             f"faults (seeds {seeds}{more}); a failure only with --fail-late"
         )
-    # Kinds of check (safety, money, liveness) that were turned off, or never reached a verdict.
+
+
+def _missing_verdicts(sweep: SweepReport) -> Iterator[str]:
     for name in sweep.not_judged:
         yield f"not judged: {name}, because the scenario's expect.{name} allows a violation"
     if unjudged := [kind for kind, runs in sweep.unjudged_by_kind.items() if runs == sweep.runs]:
         yield f"not judged in any run: {', '.join(unjudged)}"
     if sweep.own_checks:
         yield from _gaps_of_own_checks(sweep)
-    # The search for the worst attack may have missed it among seeds that gave no measurement.
     if sweep.worst and sweep.worst.over_budget:
         yield (
             f"not finished: {plural(sweep.worst.over_budget, 'seed')} exceeded the budget of "
@@ -278,7 +284,9 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     if sweep.worst and sweep.worst.unknown:
         runs = plural(sweep.worst.unknown, "seed")
         yield f"not ranked: {runs} whose {sweep.worst.metric} is unknown, and may be worse"
-    # Strategies, attacks and faults that the sweep never used.
+
+
+def _gaps_of_search(sweep: SweepReport) -> Iterator[str]:
     if sweep.strategies_not_tried and sweep.runs:
         yield f"strategies not tried: {', '.join(sweep.strategies_not_tried)}"
     if sweep.runs:
@@ -298,21 +306,20 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     if sweep.reach:
         for why, count in sweep.reach.undirected.items():
             yield f"no directed runs in {plural(count, 'seed')}, because {UNDIRECTED[why]}"
-    # The search found no round or view number in any of the protocol's messages.
     if sweep.reach and sweep.reach.runs and not sweep.reach.runs_by_round and not sweep.failures:
         yield NO_ROUNDS
     # A protocol can declare its votes to the simulator ("claims"), which checks them by ``RULES``.
     # This protocol used none of the rules.
     if len(sweep.never_claimed) == len(RULES) and not sweep.failures:
         yield NO_PIPE_CLAIMS if sweep.is_piped else NO_CLAIMS
-    # Faults, attacks and types of transaction that were possible, but occurred in no run.
+
+
+def _untested_or_undecided(sweep: SweepReport) -> Iterator[str]:
     if sweep.never_seen and sweep.runs:
         unseen = first_listed(sweep.never_seen, UNSEEN_SHOWN)
         yield f"never seen: {unseen}: not tested by this sweep"
-    # Kinds of business that the ledger's initial configuration (its genesis) rules out.
     if sweep.excluded_features:
         yield f"market features that this genesis excludes: {', '.join(sweep.excluded_features)}"
-    # Runs that ended with unanswered requests, where a stall can be neither proved nor ruled out.
     if undecided := sweep.undecided_seeds:
         saved = f"; saved: {', '.join(sweep.undecided_runs)}" if sweep.undecided_runs else ""
         yield (

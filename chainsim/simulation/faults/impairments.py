@@ -26,6 +26,7 @@ from consensus.messages import Message, Reply, Request
 from scenarios.faults.primitives import Slow, SlowDisk
 from scenarios.support.rng import PPM
 
+_Link = tuple[int, int]
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""
 _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
@@ -37,107 +38,120 @@ def hindered(
 ) -> Hindered:
     """Return the record of what the ``active`` faults impair. ``occupied`` are hosts whose fault
     has ended, but that are still finishing slow work; they count as impaired too."""
-    # These variables become the fields of ``Hindered``, which documents each of them.
     machines: dict[str, None] = dict.fromkeys(host.id for host in occupied)
-    impaired: dict[tuple[int, int], tuple[str, ...] | None] = {}  # message types; None means all
-    cut: dict[tuple[int, int], None] = {}
-    lost: dict[tuple[int, int], int] = {}
-    flapping: dict[Flapping, list[tuple[int, int]]] = {}
-    by_fault: dict[int, list[tuple[int, int]]] = {}
-    filtered: list[tuple[int, int]] = []
-    degraded: list[tuple[int, int]] = []
-    dropped: list[tuple[tuple[str, ...], list[tuple[int, int]]]] = []
-    losses: list[tuple[int, tuple[str, ...], list[tuple[int, int]]]] = []
-    latency_us = shared_us = 0
-    shared: set[tuple[int, int]] = set()
+    links = _LinkEffects(world)
     for window in active:
-        # The clients that this fault targets, and the links on which it harms their messages.
         clients = {host.instance for host in window.present if host.kind == "client"}
-        for client, link, rule in _client_links(world, window):
-            if _filters_all(rule):
-                filtered.append(link)
-            if client in clients:
-                degraded.append(link)
-        if window.links and clients:
-            by_fault[window.planned.index] = [entry[:2] for entry in window.links]
+        links.add_client_links(window, clients)
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
                 machines.update((host.id, None) for host in window.hit(primitive.nodes))
-        # Each entry of ``window.links`` is (sender, receiver, rule).
         for rule, entries in groupby(window.links or (), itemgetter(2)):
-            links = [entry[:2] for entry in entries]
-            chance = max(rule.loss, rule.corrupt)
-            types = rule.mangler.action.types if rule.mangler else ()
-            if carries_nothing(rule) or rule.flapping or _filters_all(rule):
-                losses.append((window.planned.index, types, links))
-            if carries_nothing(rule):
-                # An ordered connection needs both directions, so a cut in one stops the other too.
-                if world.network.ORDERED:
-                    losses.append((window.planned.index, (), [(b, a) for a, b in links]))
-                for source, target in links:
-                    cut[source, target] = None
-                    if world.network.ORDERED:
-                        cut[target, source] = None
-            if (
-                rule.mangler
-                and (rule.mangler.action.drop or rule.holds_until_end)
-                and _filters_all(rule)
-            ):
-                dropped.append((rule.mangler.action.types, links))
-            if rule.flapping:
-                flapping.setdefault(rule.flapping, []).extend(links)
-            if not window.touched.counts:  # the fault has affected no message yet
+            pairs = [(sender, receiver) for sender, receiver, _ in entries]
+            links.add_blockages(window.planned.index, rule, pairs)
+            if window.touched.counts:  # the fault has affected a message
+                links.add_impairments(rule, pairs, clients)
+    return links.record(now_us, tuple(machines))
+
+
+class _LinkEffects:
+    """Collects the fields of ``Hindered`` that concern links; that class documents each of them."""
+
+    def __init__(self, world: Cluster) -> None:
+        self.world = world
+        self.impaired: dict[_Link, tuple[str, ...] | None] = {}  # message types; None means all
+        self.cut: dict[_Link, None] = {}
+        self.lost: dict[_Link, int] = {}
+        self.flapping: dict[Flapping, list[_Link]] = {}
+        self.by_fault: dict[int, list[_Link]] = {}
+        self.filtered: list[_Link] = []
+        self.degraded: list[_Link] = []
+        self.dropped: list[tuple[tuple[str, ...], list[_Link]]] = []
+        self.losses: list[tuple[int, tuple[str, ...], list[_Link]]] = []
+        self.latency_us = self.shared_us = 0
+        self.shared: set[_Link] = set()
+
+    def add_client_links(self, window: Window, targeted_clients: set[int]) -> None:
+        for client, link, rule in _client_links(self.world, window):
+            if _filters_all(rule):
+                self.filtered.append(link)
+            if client in targeted_clients:
+                self.degraded.append(link)
+        if window.links and targeted_clients:
+            self.by_fault[window.planned.index] = [entry[:2] for entry in window.links]
+
+    def add_blockages(self, fault: int, rule: LinkRule, links: list[_Link]) -> None:
+        types = rule.mangler.action.types if rule.mangler else ()
+        if carries_nothing(rule) or rule.flapping or _filters_all(rule):
+            self.losses.append((fault, types, links))
+        if carries_nothing(rule):
+            # An ordered connection needs both directions, so a cut in one stops the other too.
+            if self.world.network.ORDERED:
+                self.losses.append((fault, (), [(b, a) for a, b in links]))
+            for source, target in links:
+                self.cut[source, target] = None
+                if self.world.network.ORDERED:
+                    self.cut[target, source] = None
+        withholds = rule.mangler and (rule.mangler.action.drop or rule.holds_until_end)
+        if withholds and _filters_all(rule):
+            self.dropped.append((types, links))
+        if rule.flapping:
+            self.flapping.setdefault(rule.flapping, []).extend(links)
+
+    def add_impairments(self, rule: LinkRule, links: list[_Link], clients: set[int]) -> None:
+        types = rule.mangler.action.types if rule.mangler else ()
+        if self.world.network.ORDERED and rule.holds_until_end:
+            types = ()  # messages of all types wait behind a held one
+        impairs, rule_us, chance = _impairs(rule), _latency_us(rule), max(rule.loss, rule.corrupt)
+        for link in links:
+            if impairs or link in self.cut:
+                known = self.impaired.get(link, ())
+                self.impaired[link] = (*known, *types) if types and known is not None else None
                 continue
-            if world.network.ORDERED and rule.holds_until_end:
-                types = ()  # messages of all types wait behind a held one
-            impairs, rule_us = _impairs(rule), _latency_us(rule)
-            for link in links:
-                if impairs or link in cut:
-                    known = impaired.get(link, ())
-                    impaired[link] = (*known, *types) if types and known is not None else None
-                    continue
-                latency_us = max(latency_us, rule_us)
-                if clients.isdisjoint(link):
-                    shared_us = max(shared_us, rule_us)
-                    shared.add(link)
-                if chance:
-                    # Several faults on one link lose messages independently of each other.
-                    arrives = CERTAIN - lost.get(link, 0)
-                    lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
-    impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
-    names = ["", *(host.id for host in world.hosts[1:])]
+            self.latency_us = max(self.latency_us, rule_us)
+            if clients.isdisjoint(link):
+                self.shared_us = max(self.shared_us, rule_us)
+                self.shared.add(link)
+            if chance:  # Several faults on one link lose messages independently of each other.
+                arrives = CERTAIN - self.lost.get(link, 0)
+                self.lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
 
-    def named(links: Iterable[tuple[int, int]]) -> tuple[tuple[str, str], ...]:
-        return tuple([(names[source], names[target]) for source, target in links])
+    def record(self, now_us: int, machines: tuple[str, ...]) -> Hindered:
+        impaired, lost = self.impaired, self.lost
+        impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
+        names = ["", *(host.id for host in self.world.hosts[1:])]
 
-    def loss_ppm(links: Iterable[tuple[int, int]]) -> int:
-        chances = (lost.get(link, 0) for link in links if link not in impaired)
-        return max(chances, default=0) * PPM // CERTAIN
+        def named(links: Iterable[_Link]) -> tuple[tuple[str, str], ...]:
+            return tuple([(names[source], names[target]) for source, target in links])
 
-    return Hindered(
-        now_us,
-        "",
-        tuple(machines),
-        named(impaired),
-        latency_us,
-        loss_ppm(lost),
-        named(cut),
-        tuple(
-            FlappingLinks(named(links), rhythm.since_us, rhythm.down_us, rhythm.up_us)
-            for rhythm, links in flapping.items()
-        ),
-        {index: named(links) for index, links in by_fault.items()},
-        named(filtered),
-        named(degraded),
-        (shared_us, loss_ppm(shared)),
-        tuple((types, named(links)) for types, links in dropped),
-        tuple(
-            (names[source], names[target], types)
-            for (source, target), types in impaired.items()
-            if types and (source, target) not in lost
-        ),
-        tuple((index, types, named(links)) for index, types, links in losses),
-    )
+        def loss_ppm(links: Iterable[_Link]) -> int:
+            chances = (lost.get(link, 0) for link in links if link not in impaired)
+            return max(chances, default=0) * PPM // CERTAIN
+
+        return Hindered(
+            now_us,
+            "",
+            machines,
+            named(impaired),
+            self.latency_us,
+            loss_ppm(lost),
+            named(self.cut),
+            tuple(
+                FlappingLinks(named(links), rhythm.since_us, rhythm.down_us, rhythm.up_us)
+                for rhythm, links in self.flapping.items()
+            ),
+            {index: named(links) for index, links in self.by_fault.items()},
+            named(self.filtered),
+            named(self.degraded),
+            (self.shared_us, loss_ppm(self.shared)),
+            tuple((types, named(links)) for types, links in self.dropped),
+            tuple(
+                (names[source], names[target], types)
+                for (source, target), types in impaired.items()
+                if types and (source, target) not in lost
+            ),
+            tuple((index, types, named(links)) for index, types, links in self.losses),
+        )
 
 
 def carries_nothing(rule: LinkRule) -> bool:
@@ -145,9 +159,7 @@ def carries_nothing(rule: LinkRule) -> bool:
     return bool(rule.gate) or cuts(rule)
 
 
-def _client_links(
-    world: Cluster, window: Window
-) -> Iterator[tuple[int, tuple[int, int], LinkRule]]:
+def _client_links(world: Cluster, window: Window) -> Iterator[tuple[int, _Link, LinkRule]]:
     """Yield (client, link, rule) wherever a fault may lose or delay requests or replies."""
     for rule, entries in groupby(window.links or (), itemgetter(2)):
         loses = rule.cut or rule.gate or rule.loss or rule.corrupt

@@ -45,17 +45,26 @@ _FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     """Returns the opening's clauses, in order. The rest of the summary looks at their topics, so
     that it doesn't repeat them."""
-    # Alarms and defaults are always reported in full. The other phrases share the remaining room.
     required = [Phrase("default", clause) for clause in cost.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
         required[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.is_in_doubt:
         return required
-    # List the optional phrases by importance; the list is cut to size at the end.
+    phrases = _worst_concerns(summary, story, names)
+    if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
+        has_long_outage = "outage" in story.outcome.concerns
+        is_outage_first = has_long_outage and phrases and phrases[0].topic == "unserved"
+        phrases.insert(0 if is_outage_first else len(phrases), _service(summary, story))
+    if summary.changes and (races := summary.changes.races):
+        phrases = _with_race(phrases, _race(summary, races, names), len(races), story)
+    phrases.append(_all_is_well(summary, story, is_calm=not (required or story.outcome.concerns)))
+    return _cut_to_size(required, phrases, story)
+
+
+def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     losses = _losses(summary, story)
     candidates = [*losses, *_other_concerns(summary, story, names)]
     phrases = losses or candidates[:1]
-    has_long_outage = "outage" in story.outcome.concerns
     if losses and all(loss.topic != "failed" for loss in losses):
         phrases += (phrase for phrase in candidates if phrase.topic == "blocked")
     if stranded := _stranded(summary, story, names):
@@ -69,27 +78,27 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         # The loss has no known cause, so readers will assume that the next sentence gives it. Some
         # parties were without service for longer than the network was down, so mention them next.
         phrases += (phrase for phrase in candidates[1:] if phrase.topic == "unserved")
-    if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
-        is_outage_first = has_long_outage and phrases and phrases[0].topic == "unserved"
-        phrases.insert(0 if is_outage_first else len(phrases), _service(summary, story))
-    if summary.changes and (races := summary.changes.races):
-        # A *race* is a competition of buyers for the last units that a holder limit allows. If a
-        # fault changed the winner, one phrase on that replaces the phrase on changed balances. It
-        # also replaces that on failures, unless there are more failures than lost races.
-        failures = sum(setback.count for setback in cost.breaches(story, "failed"))
-        explained = ("changed", "failed") if failures <= len(races) else ("changed",)
-        phrases = [phrase for phrase in phrases if phrase.topic not in explained]
-        position = sum(phrase.topic in _FAILURES for phrase in phrases)
-        phrases.insert(position, _race(summary, races, names))
-    phrases.append(_all_is_well(summary, story, is_calm=not (required or story.outcome.concerns)))
+    return phrases
+
+
+def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Story) -> list[Phrase]:
+    """Puts the phrase on a race (see ``_race``) in place of the one on changed balances. It also
+    replaces the one on failures, unless there are more failures than lost races."""
+    failures = sum(setback.count for setback in cost.breaches(story, "failed"))
+    explained = ("changed", "failed") if failures <= lost_races else ("changed",)
+    phrases = [phrase for phrase in phrases if phrase.topic not in explained]
+    position = sum(phrase.topic in _FAILURES for phrase in phrases)
+    return [*phrases[:position], race, *phrases[position:]]
+
+
+def _cut_to_size(required: list[Phrase], phrases: list[Phrase], story: Story) -> list[Phrase]:
     required = [phrase for phrase in required if phrase.text]
     room = max(0, MAX_SENTENCES - len(required))
     phrases = [phrase for phrase in phrases if phrase.text]
     if story.recovery.outages and any(phrase.topic == "shortfall" for phrase in phrases[:room]):
         # A vault's shortfall says nothing about the network, so the outage is reported as well.
-        return required + [
-            phrase for phrase in phrases if phrase.topic not in ("unserved", "money")
-        ]
+        phrases = [phrase for phrase in phrases if phrase.topic not in ("unserved", "money")]
+        return required + phrases
     return required + phrases[:room]
 
 

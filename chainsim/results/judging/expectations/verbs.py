@@ -20,7 +20,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
 from chainsim.results.tables.requests.overtakes import LateCredit
 from chainsim.results.tables.requests.verbs import Verbs, plans_of
-from chainsim.results.values.checks import StepResult
+from chainsim.results.values.checks import RootCause, StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import lack_after, move_name
@@ -51,7 +51,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
-    units, now_us = scenario_units(scenario), facts.requests.end_us
+    units = scenario_units(scenario)
     late_credits = defaultdict[PlannedVerb | None, list[LateCredit]](list)
     for credit in facts.roots.overtakes.credits:
         late_credits[credit.row.plan.verb if credit.row.plan else None].append(credit)
@@ -60,12 +60,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
         outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
-        wanted = verb.spec.expect_code or OK
-        if wanted == ANY_CODE:
-            wanted = OK if outcome.ok else IGNORED
-        elif wanted == E_DEADLINE and outcome.is_given_up:
-            wanted = outcome.code
-        step = plans_of(verbs.steps[judged])[outcome.position]
+        wanted = _wanted_code(verb, outcome)
         row = verbs.steps[judged][outcome.position]
         code, why = _result(outcome, judged, row, details, units)
         # The root cause of a failure may be an earlier move, or a party's absence.
@@ -78,45 +73,72 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             why, covered = "; ".join(filter(None, (why, covered))), ""
         if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
             why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
-        # After a fork, the step may have executed on another branch, so name the judged branch.
-        got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
-        got += f" ({why})" if why else ""
-        if not outcome.ok and root.kind == "absent":
-            got += f", after {root.party} had become absent"
-        if outcome.code not in ("", OK) and verb.spec.expect_code is None:
-            got += f'; if that is intended, add expect_code = "{outcome.code}"'
+        got = _got_text(code, why, outcome, verb, root, facts)
         text, place = with_unit(verb.spec, units), verb.spec.origin or plans_of(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         result = replace(result, remarks=tuple(notes) or UNSET)
-        is_open = not outcome.code and outcome.receipt is None
-        # A change of the validator set has its last receipt before it takes effect.
-        is_unfinished = is_open or (not outcome.code and verb.is_governance)
-        # A scenario that was saved from a run in progress ends before its plan does (`is_cut`). A
-        # missing result is then excused if the step lies after the end, or if a user has changed
-        # the run by hand (`set_aside`).
-        may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
-        # A user may also quit, or rewind the run, before a verb typed into it has a result.
-        is_abandoned = facts.interrupted and wanted == IGNORED
-        if is_open and (is_abandoned or (is_cut(scenario) and may_be_open)):
-            result = unjudged(result, "the run ends before its result")
-        elif is_unfinished and not result.ok and facts.is_under_way(row):
-            result = unjudged(result, NOT_DUE if row.offered_us is None else "under way")
-        elif rows[0].due_us > now_us or (is_open and step.at_us > now_us):
-            result = facts.unless_early(result)
+        result = _unless_too_early(result, verb, outcome, row, rows[0].due_us, scenario, facts)
         if not result.ok:
             ending = StepResult(text, place, code, _predicate(outcome, wanted), why)
-            clause = _clause(ending)
-            if facts.fork:
-                clause = f"{scope(facts.fork)}, {clause}"
-            result = replace(result, clause=clause, step=ending)
-            if not outcome.ok:
-                result = replace(result, root_cause=root)
+            clause = f"{scope(facts.fork)}, {_clause(ending)}" if facts.fork else _clause(ending)
+            cause = result.root_cause if outcome.ok else root
+            result = replace(result, clause=clause, step=ending, root_cause=cause)
         elif result.asked and wanted != OK:
             # The expected refusal occurred, but it may hide another failure within the same move.
             other = verbs.other_ending(judged, receipts, wanted)
             if other is not None:
                 result = _with_other_ending(result, *other, text, place, facts)
         yield result
+
+
+def _wanted_code(verb: PlannedVerb, outcome: VerbOutcome) -> str:
+    wanted = verb.spec.expect_code or OK
+    if wanted == ANY_CODE:
+        return OK if outcome.ok else IGNORED
+    return outcome.code if wanted == E_DEADLINE and outcome.is_given_up else wanted
+
+
+def _got_text(
+    code: str, why: str, outcome: VerbOutcome, verb: PlannedVerb, root: RootCause, facts: Facts
+) -> str:
+    # After a fork, the step may have executed on another branch, so name the judged branch.
+    got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
+    got += f" ({why})" if why else ""
+    if not outcome.ok and root.kind == "absent":
+        got += f", after {root.party} had become absent"
+    if outcome.code not in ("", OK) and verb.spec.expect_code is None:
+        got += f'; if that is intended, add expect_code = "{outcome.code}"'
+    return got
+
+
+def _unless_too_early(
+    result: ExpectationLine,
+    verb: PlannedVerb,
+    outcome: VerbOutcome,
+    row: RequestRow,
+    due_us: int,
+    scenario: Scenario,
+    facts: Facts,
+) -> ExpectationLine:
+    """Returns the line as unjudged if the deciding step, ``row``, had no time for its result."""
+    assert facts.requests is not None
+    step, now_us = plans_of([row])[0], facts.requests.end_us
+    is_open = not outcome.code and outcome.receipt is None
+    # A change of the validator set has its last receipt before it takes effect.
+    is_unfinished = is_open or (not outcome.code and verb.is_governance)
+    # A scenario that was saved from a run in progress ends before its plan does (`is_cut`). A
+    # missing result is then excused if the step lies after the end, or if a user has changed
+    # the run by hand (`set_aside`).
+    may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
+    # A user may also quit, or rewind the run, before a verb typed into it has a result.
+    is_abandoned = facts.interrupted and _wanted_code(verb, outcome) == IGNORED
+    if is_open and (is_abandoned or (is_cut(scenario) and may_be_open)):
+        return unjudged(result, "the run ends before its result")
+    if is_unfinished and not result.ok and facts.is_under_way(row):
+        return unjudged(result, NOT_DUE if row.offered_us is None else "under way")
+    if due_us > now_us or (is_open and step.at_us > now_us):
+        return facts.unless_early(result)
+    return result
 
 
 def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
