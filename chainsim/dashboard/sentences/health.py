@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import Enum, auto
+from textwrap import shorten
 
 from msgspec.structs import replace
 
@@ -114,9 +115,8 @@ def result_reasons(result: Statement) -> Iterator[str]:
     yield f"{lead}: {'; '.join(reasons)}."
     for count in reversed(range(1, len(reasons))):
         yield f"{lead}: {'; '.join(reasons[:count])}; {len(reasons) - count} more."
-    words = reasons[0].split()
-    for count in range(len(words), 0, -1):
-        yield f"{lead}: {' '.join(words[:count])}… (see history)."
+    for width in range(len(reasons[0]), 0, -1):
+        yield f"{lead}: {shorten(reasons[0], width, placeholder='…')} (see history)."
 
 
 def money_troubles(scene: Scene) -> Iterator[str]:
