@@ -411,8 +411,8 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, redeem=amount, from_=self.id, reference=reference)
 
     def attest(self, amount: str, *, reference: str | None = None, via: str | None = None) -> R:
-        """Reports the stock of a commodity that this vault holds now, even if it is too small.
-        The stock may thus be less than the amount that has been issued on the ledger."""
+        """Reports the stock of a commodity that this vault holds now.
+        The stock may be less than the amount that has been issued on the ledger."""
         return self._verb(via, attest=amount, by=self.id, reference=reference)
 
     def freeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
