@@ -3,9 +3,6 @@
 Leaders take turns, and each round adds one block. A block is final once its child is certified too.
 ``HotStuff`` accepts a child from any later round. Bano et al. report this flaw of Fast-HotStuff in
 "Twins: BFT Systems Made Robust". ``Repaired`` demands consecutive rounds.
-
-A *token* is a short string that stands for a batch of client requests. Messages have no signatures:
-chainsim treats the fields in ``signers`` as signed by the nodes that they name.
 """
 
 from dataclasses import dataclass, replace
@@ -33,8 +30,6 @@ class QC:
 
 @dataclass(frozen=True)
 class Timeout:
-    """A node's statement that it has given up on a round. A quorum of them ends the round."""
-
     round: int
     high: int  # the round of the voter's highest certificate
     voter: str
@@ -59,23 +54,17 @@ class Proposal:
 
 @dataclass(frozen=True)
 class GiveUp:
-    """The message that carries a ``Timeout``, with the sender's highest certificate."""
-
     timeout: Timeout
     high: QC
 
 
 @dataclass(frozen=True)
 class Ask:
-    """A periodic request for the blocks that the sender may have missed."""
-
     after: int  # the round of the sender's last final block
 
 
 @dataclass(frozen=True)
 class History:
-    """The answer to ``Ask``: certified blocks, and the evidence for the sender's current round."""
-
     blocks: tuple[Block, ...]
     high: QC
     timeouts: tuple[Timeout, ...]
@@ -88,16 +77,16 @@ GENESIS = QC(0, "genesis", ())
 class Promises:
     """The state that a node stores before it sends, so that a restart can't make it vote twice."""
 
-    proposed: int = 0  # the last round in which it has proposed
+    proposed: int = 0
     voted: int = 0  # the last round in which it has voted or given up
-    high: QC = GENESIS  # the certificate with the highest round that it knows
+    high: QC = GENESIS
 
 
 class HotStuff(Node):
     fault_model = "byzantine"
     signers = ("voter", "voters")
-    mempool = True  # nodes keep each token until it is decided
-    skip_idle = True  # idle nodes only repeat messages, so chainsim may skip idle time
+    mempool = True
+    skip_idle = True
 
     # The rules of safety
 
@@ -108,32 +97,31 @@ class HotStuff(Node):
             return True
         # After a failed round, a block must build on the highest certificate that a quorum knew.
         is_justified = self.ends_round(timeouts) and timeouts[0].round + 1 == block.round
-        return is_justified and block.parent.round >= max(timeout.high for timeout in timeouts)
+        return is_justified and block.parent.round >= max(it.high for it in timeouts)
 
     def makes_parent_final(self, certified: Block) -> bool:
-        return True  # the flaw: the block need not be from the round right after its parent's
+        return True  # the flaw
 
     def is_quorum(self, voters: tuple[str, ...]) -> bool:
         return len(set(voters) & set(self.peers)) >= self.quorum
 
     def ends_round(self, timeouts: tuple[Timeout, ...]) -> bool:
-        is_one_round = len({timeout.round for timeout in timeouts}) == 1
-        return is_one_round and self.is_quorum(tuple(timeout.voter for timeout in timeouts))
+        is_one_round = len({it.round for it in timeouts}) == 1
+        return is_one_round and self.is_quorum(tuple(it.voter for it in timeouts))
 
     # Handlers
 
     def on_boot(self, records: list[Block | Promises]) -> None:
-        self.blocks = {block.id: block for block in records if isinstance(block, Block)}
-        stored = [record for record in records if isinstance(record, Promises)]
-        self.promises = stored[-1] if stored else Promises()
+        self.blocks = {it.id: it for it in records if isinstance(it, Block)}
+        self.promises = [Promises(), *(it for it in records if isinstance(it, Promises))][-1]
         self.certified = {block.parent.block for block in self.blocks.values()}
         self.certified.add(self.promises.high.block)
         self.final: list[Block] = []
-        self.waiting: list[str] = []  # the submitted tokens that are not decided yet
+        self.waiting: list[str] = []
         self.votes: dict[tuple[int, str], set[str]] = {}
         self.timeouts: dict[int, dict[str, Timeout]] = {}
         self.last_timeouts: tuple[Timeout, ...] = ()  # those that ended the latest failed round
-        self.timed_round = 0  # the round for which the timer runs; 0 if it is off
+        self.timed_round = 0
         self.set_timer("ask", self.timeout_us)
         self.go_on()
 
@@ -145,7 +133,7 @@ class HotStuff(Node):
         if name == "ask":  # a node that has missed something catches up
             self.send(self.others, Ask(self.final_round))
             self.set_timer("ask", self.timeout_us)
-        else:  # the round has timed out
+        else:
             self.promise(voted=max(self.round, self.promises.voted))
             high = self.promises.high
             self.send(self.peers, GiveUp(Timeout(self.round, high.round, self.id), high))
@@ -164,18 +152,18 @@ class HotStuff(Node):
                 self.learn_certificate(QC(round_, block_id, tuple(sorted(voters))))
             case GiveUp(timeout, high) if timeout.high <= high.round:
                 if self.learn_certificate(high):
-                    by_voter = self.timeouts.setdefault(timeout.round, {})
-                    by_voter[timeout.voter] = timeout
-                    self.learn_timeouts(tuple(by_voter.values()))
+                    alike = self.timeouts.setdefault(timeout.round, {})
+                    alike[timeout.voter] = timeout
+                    self.learn_timeouts(tuple(alike.values()))
             case Ask(after):
-                blocks = [block for block in self.blocks.values() if block.round > after]
-                known = tuple(block for block in blocks if block.id in self.certified)
+                blocks = [it for it in self.blocks.values() if it.round > after]
+                known = tuple(it for it in blocks if it.id in self.certified)
                 self.send(sender, History(known, self.promises.high, self.last_timeouts))
             case History(missed, high, timeouts):
                 for block in missed:
                     self.learn_block(block)
                 self.learn_certificate(high)
-                if timeouts and max(t.high for t in timeouts) <= self.promises.high.round:
+                if timeouts and max(it.high for it in timeouts) <= self.promises.high.round:
                     self.learn_timeouts(timeouts)
         self.go_on()
 
@@ -218,7 +206,7 @@ class HotStuff(Node):
             self.last_timeouts = timeouts
 
     def open_chain(self, tip: str) -> list[Block] | None:
-        """Returns the blocks up to ``tip`` that are not final yet; None if one is missing."""
+        """The blocks up to ``tip`` that are not final yet; None if one is missing."""
         chain: list[Block] = []
         while tip in self.blocks and self.blocks[tip].round > self.final_round:
             chain.insert(0, self.blocks[tip])
@@ -228,10 +216,9 @@ class HotStuff(Node):
     # What it does next
 
     def go_on(self) -> None:
-        """Decides the blocks that became final, starts the round's timer, and proposes if due."""
         for block in list(self.blocks.values()):
-            may_finalize = block.parent.round > self.final_round and block.id in self.certified
-            if may_finalize and self.makes_parent_final(block):
+            is_news = block.parent.round > self.final_round and block.id in self.certified
+            if is_news and self.makes_parent_final(block):
                 for ancestor in self.open_chain(block.parent.block) or ():
                     self.final.append(ancestor)
                     parent = ancestor.parent.block
@@ -250,14 +237,12 @@ class HotStuff(Node):
             self.set_timer("round", self.timeout_us * (self.round - self.final_round))
         if self.id == self.leader(self.round) and self.promises.proposed < self.round:
             self.promise(proposed=self.round)
-            token = next((token for token in self.waiting if token not in proposed), None)
+            token = next((it for it in self.waiting if it not in proposed), None)
             block = Block(self.round, token, self.promises.high)
             is_direct = block.parent.round + 1 == block.round
             self.send(self.peers, Proposal(block, () if is_direct else self.last_timeouts))
 
 
 class Repaired(HotStuff):
-    """HotStuff without the flaw: only a child from the very next round makes its parent final."""
-
     def makes_parent_final(self, certified: Block) -> bool:
         return certified.parent.round + 1 == certified.round

@@ -4,9 +4,6 @@
 
 The leader never changes, so two batches are never decided at one height; and once it is gone, or a
 message is lost, nothing is decided any more.
-
-A replica does no I/O. Its host passes each event to ``handle``, and performs the returned effects.
-There is only one epoch and one view: both are the zeros in the messages below.
 """
 
 from typing import Any, ClassVar
@@ -62,11 +59,9 @@ class Settled(Message, frozen=True, dict=True, tag="settled"):
     signature: bytes = b""
 
     def body(self) -> tuple[Any, ...]:
-        """Returns the fields that the signature covers, besides the common ones."""
         return self.certificate.sequence, self.batch.digest
 
     def slot(self) -> tuple[int, int]:
-        """Returns the (view, sequence number) that the message is about."""
         return 0, self.certificate.sequence
 
 
@@ -86,7 +81,6 @@ class OneLeader:
         changes=(),
         others=(Settled,),
         certificate=Assents,
-        # A milestone is a step of the protocol that the replica reports to the trace.
         milestones={"assented": "it agreed to an offer"},
         tuning=Tuning,
     )
@@ -94,17 +88,15 @@ class OneLeader:
     def __init__(self, environment: Environment) -> None:
         self.env = environment
         self.committee = environment.committee
-        # The host reads these four. ``executed`` and ``stable`` are the heights of the last
-        # executed block and of the last checkpoint that a quorum signed.
         self.view = self.executed = self.stable = 0
-        self.active = True  # never in a view change
+        self.active = True
         self.leads = environment.id == self.committee.primary(0)
-        self.batching = False  # whether the leader's timer for the next offer runs
-        self.offer: Offer | None = None  # the leader's offer that still lacks a quorum
-        self.assents: dict[str, Assent] = {}  # the votes for that offer, by sender
-        self.agreed = 0  # the highest sequence number that this replica has voted for
-        self.settled: dict[int, Settled] = {}  # decided batches that await execution, by height
-        self.states: dict[tuple[int, bytes], set[str]] = {}  # the signers of each (height, state)
+        self.batching = False
+        self.offer: Offer | None = None
+        self.assents: dict[str, Assent] = {}
+        self.agreed = 0
+        self.settled: dict[int, Settled] = {}
+        self.states: dict[tuple[int, bytes], set[str]] = {}
 
     def handle(self, event: Event) -> list[Effect]:
         """Process one event and return the effects for the host to perform."""
@@ -164,18 +156,18 @@ class OneLeader:
         if self.offer is not None or not requests:
             return []
         batch = Batch(now_us, requests)
-        header = (self.env.chain, 0, self.env.id, 0, self.executed + 1)
-        self.offer, send = self._broadcast(Offer(*header, batch.digest, batch=batch))
+        place = (self.env.chain, 0, self.env.id, 0, self.executed + 1)
+        self.offer, send = self._broadcast(Offer(*place, batch.digest, batch=batch))
         return [send, *self._assent(self.offer)]
 
     def _assent(self, offer: Offer) -> list[Effect]:
         if offer.sequence <= self.agreed:
             return []
         self.agreed = offer.sequence
-        subject = (0, offer.sequence, offer.digest)
-        assent = signed(Assent(self.env.chain, 0, self.env.id, *subject), self.env.signer)
+        what = (0, offer.sequence, offer.digest)
+        assent = signed(Assent(self.env.chain, 0, self.env.id, *what), self.env.signer)
         effects = self._count(assent) if self.leads else [Send(offer.sender, assent)]
-        return [Milestone("assented", *subject), *effects]
+        return [Milestone("assented", *what), *effects]
 
     def _count(self, assent: Assent) -> list[Effect]:
         offer = self.offer
@@ -191,7 +183,6 @@ class OneLeader:
         return [send, *self._deliver()]
 
     def _deliver(self) -> list[Effect]:
-        """Hands the next decided batch, if it has arrived, to the host for execution."""
         settled = self.settled.pop(self.executed + 1, None)
         if settled is None:
             return []
@@ -201,7 +192,6 @@ class OneLeader:
         return [decided, Deliver(proof.sequence, 0, batch, proof)]
 
     def _sign_state(self, digest: bytes) -> list[Effect]:
-        """Broadcasts a checkpoint vote for the state ``digest``, if a checkpoint is due."""
         if self.executed % self.env.parameters.checkpoint_interval:
             return []
         mine, send = self._broadcast(
@@ -210,10 +200,9 @@ class OneLeader:
         return [send, *self._compare_states(mine)]
 
     def _compare_states(self, vote: Checkpoint) -> list[Effect]:
-        """Counts a checkpoint vote. The checkpoint is stable once a quorum signs the same state."""
-        signers = self.states.setdefault((vote.sequence, vote.digest), set())
-        signers.add(vote.sender)
-        if len(signers) < self.committee.quorum or vote.sequence <= self.stable:
+        alike = self.states.setdefault((vote.sequence, vote.digest), set())
+        alike.add(vote.sender)
+        if len(alike) < self.committee.quorum or vote.sequence <= self.stable:
             return []
         self.stable = vote.sequence
         return [Milestone("checkpoint-stable", 0, vote.sequence, vote.digest)]

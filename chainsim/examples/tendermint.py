@@ -4,14 +4,6 @@ After Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus" (2018), 
 two changes: an idle network starts no rounds, and a leader stays until a round fails. A message
 names its signer and has no signature, because chainsim's Byzantine validators never forge data.
 The file needs only the standard library: ``--exec "python tendermint.py [BUG]"``.
-
-chainsim sends one event per line of JSON, and the program answers with a list of effects.
-
-- A *token* is a short string that stands for a batch of requests. Nodes decide on tokens.
-- A *polka* is a quorum of prevotes for one value in one round.
-- A *term* numbers the leaders across heights: ``first_term + round``. It selects the leader.
-- A *claim* is a statement, such as "I prevoted X in round 2", that chainsim checks against earlier
-  claims with the same key. It finds bugs before they cause a fork, and never affects the protocol.
 """
 
 from __future__ import annotations
@@ -24,7 +16,7 @@ from typing import Any, Final, NamedTuple
 BUGS: Final = ("small-quorum", "no-lock", "volatile-lock")
 NIL: Final = ""
 CATCH_UP: Final = 32
-"""The maximum number of decisions in one answer to a node that lags."""
+"""The number of decisions that one answer carries."""
 
 Json = dict[str, Any]
 
@@ -45,7 +37,7 @@ class Signed(NamedTuple):
 MUTABLE: Final = {
     name: ("signed", 0, place) for place, name in enumerate(Signed._fields) if name != "signer"
 }
-"""The path in a message of each field that chainsim may alter for a Byzantine signer."""
+"""The places in a message of the fields that its signer is free to choose."""
 
 
 class Node:
@@ -64,10 +56,9 @@ class Node:
         self.log: Final[dict[int, dict[tuple[int, str, str], dict[str, Signed]]]] = {}
         """Messages by height, then by round, step and value, then by signer."""
         self.unsynced: Final[list[Signed]] = []
-        """This node's signed messages that wait for the disk before they are sent."""
         self.tokens: list[str] = []
         self.height, self.first_term, self.round = 1, 0, 0
-        self.lock = (-1, NIL)  # the paper's (lockedRound, lockedValue)
+        self.lock = (-1, NIL)
         self.precommitted = Signed(0, -1, "precommit", self.id, NIL)
         """The last durable precommit for a value. Only claims read it, to check ``lock``."""
         self.done: set[str] = set()
@@ -94,7 +85,7 @@ class Node:
                     commits = self.commits[wanted - 1 :][:CATCH_UP]
                     self.send([event["from"]], [vote for votes in commits for vote in votes])
             case {"type": "timer", "name": "gossip"}:
-                known = [vote for votes in self.current().values() for vote in votes.values()]
+                known = [it for votes in self.current().values() for it in votes.values()]
                 self.send([peer for peer in self.peers if peer != self.id], known, self.height)
                 self.emit("timer", name="gossip", after_us=self.timeout_us * (1 if known else 3))
             case {"type": "timer", "name": step} if step in self.timers:
@@ -111,9 +102,8 @@ class Node:
         self.effects.append({"type": type_, **fields})
 
     def send(self, peers: list[str], messages: list[Signed], wanted: int = 0) -> None:
-        """Send ``messages``. Gossip also asks for the decisions from the height ``wanted`` on."""
         data = {"signed": messages, "wanted": wanted}
-        tokens = [sent.value.partition(":")[2] for sent in messages if sent.step == "propose"]
+        tokens = [it.value.partition(":")[2] for it in messages if it.step == "propose"]
         labels: Json = {"kind": "gossip" if wanted else "commits", "index": self.height}
         if peers is self.peers:  # a new message of its own, whose fields it could falsify
             labels.update(kind=messages[0].step, mutable=MUTABLE)
@@ -123,8 +113,6 @@ class Node:
             self.emit("send", to=peer, data=data, tokens=tokens, **labels)
 
     def claim(self, key: str, value: object, rule: str = "same", scope: str = "node") -> None:
-        """Emit a claim. By ``rule``, the value must be the ``same`` as earlier ones of ``key``, or
-        no smaller (``grows``; ``at-least`` is checked but not remembered)."""
         self.emit("claim", key=key, value=value, rule=rule, scope=scope)
 
     def claim_signed(self, own: Signed) -> None:
@@ -147,19 +135,19 @@ class Node:
             self.claim(f"overridden/{own.height}/{own.round}", last.round if overrides else -1)
 
     def claim_quorum(self, step: str, round_: int, value: str, votes: list[Signed]) -> None:
-        """Claim that a quorum cast the votes that this node acts on (``backed``). For a polka, also
-        claim that no voter overrode a lock later than the proposal's valid round (``covers``)."""
-        slot, by = f"{self.height}/{round_}", [vote.signer for vote in votes]
+        """Claim that a quorum cast the votes that this node acts on. The voters of a polka have
+        overridden no lock that is later than the round which it builds on."""
+        slot, by = f"{self.height}/{round_}", [it.signer for it in votes]
         self.emit("claim", key=f"{step}/{slot}", value=value, rule="backed", by=by)
         if step == "prevote":
-            valid = max([-1, *(vote.valid_round for vote in votes)])
+            valid = max([-1, *(it.valid_round for it in votes)])
             self.emit("claim", key=f"overridden/{slot}", value=valid, rule="covers", by=by)
 
     def learn(self, messages: Iterable[Any]) -> None:
-        for msg in map(Signed._make, messages):
-            if msg.height >= self.height:
-                slots = self.log.setdefault(msg.height, {})
-                slots.setdefault((msg.round, msg.step, msg.value), {})[msg.signer] = msg
+        for it in map(Signed._make, messages):
+            if it.height >= self.height:
+                slots = self.log.setdefault(it.height, {})
+                slots.setdefault((it.round, it.step, it.value), {})[it.signer] = it
 
     def recover(self, disk: list[Json]) -> None:
         for record in disk:
@@ -178,7 +166,6 @@ class Node:
     # Counting
 
     def current(self) -> dict[tuple[int, str, str], dict[str, Signed]]:
-        """Return the messages of the current height, by (round, step, value), then by signer."""
         return self.log.get(self.height, {})
 
     def quorums(self, step: str) -> dict[int, list[Signed]]:
@@ -187,9 +174,8 @@ class Node:
         return {r: [*v.values()] for (r, s, _), v in slots if s == step and len(v) >= self.quorum}
 
     def signers(self, round_: int, step: str = "") -> int:
-        """Count the nodes that signed a message of ``step`` in the round; by default, any step."""
         slots = self.current().items()
-        return len({id_ for (r, s, _), v in slots if r == round_ and step in ("", s) for id_ in v})
+        return len({it for (r, s, _), v in slots if r == round_ and step in ("", s) for it in v})
 
     def leader(self) -> str:
         return self.peers[(self.first_term + self.round) % len(self.peers)]
@@ -213,10 +199,9 @@ class Node:
         self.height, self.first_term, self.lock = self.height + 1, int(term), (-1, NIL)
         self.enter(0)
         # A follower drops its tokens: chainsim submits their requests again if they still wait.
-        self.tokens = [kept for kept in self.tokens if kept != token and self.leader() == self.id]
+        self.tokens = [it for it in self.tokens if it != token and self.leader() == self.id]
 
     def skip_rounds(self) -> bool:
-        """Enter a later round if f+1 nodes are in it, or the next one if this round has failed."""
         later = [r for r, _, _ in self.current() if r > self.round and self.signers(r) > self.f]
         if self.round in self.quorums("precommit"):  # for nil, or the height would be decided
             later.append(self.round + 1)
@@ -230,11 +215,9 @@ class Node:
     # Steps
 
     def act(self) -> None:
-        """Propose, prevote and precommit, as far as the messages of this round allow."""
         polkas = self.quorums("prevote")
         self.start_timer("propose")
         if self.leader() == self.id:
-            # A leader that gets no token in time proposes an empty value.
             self.start_timer("no-op")
             self.propose(self.tokens[0] if self.tokens else None)
         for (round_, step, value), by_signer in self.current().items():

@@ -2,9 +2,6 @@
 
 After a time-out, each replica enters the next view and *forgets its vote*. The next leader can
 therefore propose a different batch for a slot that another replica has already decided.
-
-A replica does no I/O. Its host passes each event to ``handle``, and performs the returned effects.
-A ``Milestone`` effect only reports a step to the trace. The zeros in messages are the epoch.
 """
 
 from consensus.effects import Broadcast, Deliver, Effect, Milestone, SetTimer
@@ -19,12 +16,10 @@ class TwoPhase:
     def __init__(self, environment: Environment) -> None:
         self.env = environment
         self.committee = environment.committee
-        # The host reads ``view``, ``active`` and the heights of the last executed block and of the
-        # last stable checkpoint. This protocol makes no checkpoints.
         self.view = self.executed = self.stable = self.now_us = 0
-        self.active = True  # a view change takes no time here
-        self.proposal: PrePrepare | None = None  # the undecided proposal that it has voted for
-        self.votes: dict[bytes, dict[str, Commit]] = {}  # by batch digest, then by sender
+        self.active = True
+        self.proposal: PrePrepare | None = None
+        self.votes: dict[bytes, dict[str, Commit]] = {}
 
     def handle(self, event: Event) -> list[Effect]:
         """Process one event and return the effects for the host to perform."""

@@ -60,10 +60,10 @@ BUGS = (
         breaks="liveness",
         tendermint=(
             (
-                "slots = self.log.setdefault(msg.height, {})\n",
-                """slots = self.log.setdefault(msg.height, {})
-                known = [v for (r, s, _), v in slots.items() if (r, s) == (msg.round, msg.step)]
-                if msg.step != "propose" and any(msg.signer in v for v in known):
+                "slots = self.log.setdefault(it.height, {})\n",
+                """slots = self.log.setdefault(it.height, {})
+                known = [v for (r, s, _), v in slots.items() if (r, s) == (it.round, it.step)]
+                if it.step != "propose" and any(it.signer in v for v in known):
                     continue
 """,
             ),

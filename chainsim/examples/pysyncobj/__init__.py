@@ -4,9 +4,6 @@
 
 ``FOLDER`` holds the library, as ``pip install --target`` leaves it. ``node.py`` gives it a
 transport, a clock and randomness, and ``files.py`` gives it files on the simulated disk.
-An *external protocol* runs in a process of its own, and exchanges lines of JSON with chainsim. Its
-nodes agree on *tokens*: short strings that each stand for a batch of requests.
-
 
 - Network: the adapter implements the library's ``Transport`` on ordered links, and ticks after
   every message.
@@ -16,6 +13,5 @@ nodes agree on *tokens*: short strings that each stand for a batch of requests.
 - Disk: a crash kills the process but loses no writes, unless you pass ``--power-loss``.
 - Compaction starts at 5,000 entries, as in the library, which a sweep doesn't reach.
   ``--compact-after 8`` tests it.
-- Each vote is reported as a *claim*, a statement that chainsim compares with the node's earlier
-  ones. So chainsim notices if a node changes or forgets its vote.
+- Each vote is reported as a claim, so chainsim notices if a node changes or forgets its vote.
 """

@@ -1,8 +1,4 @@
-"""The program through which chainsim runs the Raft library PySyncObj.
-
-chainsim writes one event per line to standard input, as JSON, and the program answers with one line
-that lists the effects. It hosts all nodes; an *instance* is one node from its boot until it stops.
-"""
+"""The adapter's options, and its loop over the lines of standard input."""
 
 from __future__ import annotations
 
@@ -19,7 +15,6 @@ HELLO: Final = {
     "links": "ordered",
     "features": ["leader", "reset"],
 }
-"""The answer to chainsim's first event, which describes the protocol."""
 
 
 def parse_options() -> argparse.Namespace:
@@ -50,7 +45,6 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     """Answer each event with one line."""
     options = parse_options()
-    # This imports the library, so it must follow the change of ``sys.path``.
     from chainsim.examples.pysyncobj.node import Instance
 
     instances: dict[int, Instance] = {}

@@ -1,7 +1,4 @@
-"""In-memory replacements for the files of the Raft library PySyncObj, backed by a simulated disk.
-
-Each change of a file becomes a ``write`` *effect*: a JSON instruction to chainsim, which stores it
-as a record. After a crash, chainsim hands back the surviving records, and ``Disk`` replays them.
+"""Files in memory for the library's journal, meta-data and snapshots, logged on chainsim's disk.
 
 PySyncObj never calls fsync, so its data is safe once the kernel has it, and only against a crash of
 the process. That is the default here: each store into a mapped file, each ``flush`` or ``close``
@@ -30,7 +27,7 @@ class Disk:
         self._ready: list[Effect] = []
         self._needs_sync = False
         self._waiting: Final[deque[list[Effect]]] = deque()
-        """For each sync that chainsim hasn't completed yet, the effects that wait for it."""
+        """For each running sync, the effects that follow it."""
         for record in records:
             self._apply(*record)
 
@@ -56,14 +53,12 @@ class Disk:
         return effects
 
     def _sync(self) -> None:
-        """Ask chainsim for a sync if a change needs one. Later effects then wait for it."""
         if self._needs_sync:
             self._needs_sync = False
             self._ready.append({"type": "sync"})
             self._waiting.append([])
 
     def _apply(self, operation: str, name: str, *arguments: Any) -> None:
-        """Apply one record to the in-memory file ``name``. Contents are in hexadecimal."""
         match operation, *arguments:
             case "save", content:
                 self.files[name] = bytearray.fromhex(content)

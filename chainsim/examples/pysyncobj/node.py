@@ -1,7 +1,4 @@
-"""Runs one node of the Raft library PySyncObj inside chainsim's simulation.
-
-``Instance.handle`` takes an event, such as a message, and returns *effects*: JSON instructions to
-chainsim. The replicated state is a list of *tokens*, which each stand for a batch of requests.
+"""One PySyncObj node, whose replicated state is the list of decided tokens.
 
 The transport is the library's own extension point. It has none for time, randomness and files, so
 ``Instance.install`` rebinds the names under which its modules imported them.
@@ -24,8 +21,7 @@ from pysyncobj.transport import Transport
 from chainsim.examples.pysyncobj.files import Disk, Effect, Mapping
 
 SENDS_PER_HEARTBEAT: Final = 100
-"""Each send advances the library's clock by a heartbeat interval divided by this number. The
-library's send loop may end only by a time limit, so it could spin forever on a frozen clock."""
+"""Sending takes time on the library's clock, as its send loop may end only by a time limit."""
 
 
 class Peer(Node):
@@ -72,7 +68,7 @@ class Instance(Transport):
         self._uptime_us = 0
         """The sum of the clock's forward steps: the library reads a monotonic clock."""
         self._clock_s = 0.0
-        self._leader: tuple[int, str | None] = (0, None)  # the last reported (term, leader's id)
+        self._leader: tuple[int, str | None] = (0, None)
         self._decided: list[str] = []
         self._names: Final = self._replacements(boot["seed"])
         self.install()
@@ -81,7 +77,6 @@ class Instance(Transport):
         self._claim("voted", self._log.raftCurrentTerm, "at-least")
 
     def _replacements(self, seed: int) -> list[tuple[Any, dict[str, object]]]:
-        """Return each module of the library that is patched, with the new values of its names."""
         disk, module = self._disk, SimpleNamespace
         rename = partial(disk.change, "rename")
         os = module(path=module(exists=disk.files.__contains__, isfile=disk.files.__contains__))
@@ -103,7 +98,7 @@ class Instance(Transport):
         return self._clock_s
 
     def handle(self, event: dict[str, Any]) -> list[Effect]:
-        """Pass an event to the library, run one tick of its loop, and return the effects."""
+        """Run the library's loop once: it ticks after each event, or after ``autoTickPeriod``."""
         if event["type"] == "synced":
             self._disk.synced()
             return self._disk.take_effects()
@@ -143,11 +138,7 @@ class Instance(Transport):
             self._decided = list(self._log.tokens)
 
     def _claim(self, key: str, value: object, rule: str) -> None:
-        """Emit a statement that chainsim compares with this node's earlier ones under ``key``.
-
-        By ``rule``, the value must be the ``same``, or no smaller (``grows``, and ``at-least``,
-        which isn't remembered). It is emitted once all earlier file changes are durable.
-        """
+        """Emit a claim for chainsim to check, once all earlier file changes are durable."""
         self._disk.emit({"type": "claim", "key": key, "value": value, "rule": rule})
 
     def send(self, node: Peer, message: dict[str, Any]) -> bool:
@@ -155,8 +146,7 @@ class Instance(Transport):
         self._clock_s += self._conf.appendEntriesPeriod / SENDS_PER_HEARTBEAT
         if node.id not in self._connected:
             return False
-        # Both messages imply a vote, because the library sends no response if it refuses one.
-        if message["type"] in ("request_vote", "response_vote"):
+        if message["type"] in ("request_vote", "response_vote"):  # a refusal isn't sent
             candidate = self._id if message["type"] == "request_vote" else node.id
             self._claim(f"vote/{message['term']}", candidate, "same")
             self._claim("voted", message["term"], "grows")

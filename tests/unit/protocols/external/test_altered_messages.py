@@ -196,10 +196,10 @@ def test_byzzfuzz_alters_messages_of_an_external_protocol(tmp_path: Path) -> Non
 
 
 def test_false_certificate_breaks_a_claim_and_is_marked_where_it_arrives(tmp_path: Path) -> None:
-    counts_copies = ("{})[msg.signer] = msg", "{})[msg.signer + '+' * n] = msg")
+    counts_copies = ("{})[it.signer] = it", "{})[it.signer + '+' * n] = it")
     numbered = (
-        "msg in map(Signed._make, messages)",
-        "n, msg in enumerate(map(Signed._make, messages))",
+        "it in map(Signed._make, messages)",
+        "n, it in enumerate(map(Signed._make, messages))",
     )
     fields = 'node = "n4"\nchanges = ["commits=own-repeated"]\n[[faults]]\nkind = "link"\n'
     fields += 'from = ["n1", "n2"]\nto = "n3"\nlatency = "900ms"\nat = "0s"\nfor = "1s"'
