@@ -350,23 +350,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 yield ScenarioError(
                     f"{place}.amount", f"expected an amount above zero in {currency}"
                 )
-            field, quote = ("rate", bid.rate) if by_rate else ("price", bid.price)
-            try:
-                if bid.account is not None:
-                    if bid.price is not None or bid.rate is not None:
-                        raise UnitError("a non-competitive bid can't have a price or a rate")
-                elif quote is None:
-                    yield ScenarioError(f"{place}.{field}", "missing")
-                elif field == "price" and not 0 < ten_thousandths(quote) <= _HIGHEST_PRICE_E4:
-                    raise UnitError("expected a price per 100 of face value")
-                elif field == "rate" and bid.price is not None:
-                    yield ScenarioError(f"{place}.price", "all bids must give prices, or all rates")
-                elif (
-                    field == "rate" and not MIN_YIELD_E4 <= ten_thousandths(quote) <= MAX_COUPON_E4
-                ):
-                    raise UnitError("expected a percentage from -99 to 100")
-            except UnitError as error:
-                yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")
+            yield from _quote_problems(bid, place, by_rate=by_rate)
 
     def _format_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report prices for a series that is always bid in yields, or the reverse, and negative
@@ -455,6 +439,26 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 day = f"day T+{self.settlement_days} opens"
                 message = f"expected a time later than {context.show_time(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
+
+
+def _quote_problems(bid: BidSpec, place: str, *, by_rate: bool) -> Iterator[ScenarioError]:
+    """Report a bid's price or rate if it is missing, out of range or of the wrong kind."""
+    field, quote = ("rate", bid.rate) if by_rate else ("price", bid.price)
+    try:
+        if bid.account is not None:
+            if bid.price is not None or bid.rate is not None:
+                raise UnitError("a non-competitive bid can't have a price or a rate")
+        elif quote is None:
+            yield ScenarioError(f"{place}.{field}", "missing")
+        elif not by_rate:
+            if not 0 < ten_thousandths(quote) <= _HIGHEST_PRICE_E4:
+                raise UnitError("expected a price per 100 of face value")
+        elif bid.price is not None:
+            yield ScenarioError(f"{place}.price", "all bids must give prices, or all rates")
+        elif not MIN_YIELD_E4 <= ten_thousandths(quote) <= MAX_COUPON_E4:
+            raise UnitError("expected a percentage from -99 to 100")
+    except UnitError as error:
+        yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")
 
 
 def no_bidder(party: str, role: str) -> str:

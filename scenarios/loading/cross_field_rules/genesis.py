@@ -135,17 +135,22 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
             numbers += [(f"{path}.per_usd.{code}", rate) for code, rate in fix.per_usd.items()]
     for path, number in numbers:
         if isinstance(number, int | Decimal):
-            try:
-                if ten_thousandths(number) < 0:
-                    raise UnitError("expected a number of 0 or more")
-            except UnitError as error:
-                yield ScenarioError(path, f"{error}, got {number}")
+            yield from _fixed_point_problems(path, number)
     if not whole(spec.currencies):
         return
     for name, currency in POLICY_AMOUNTS.items():
         value, asset = getattr(spec.policies, name), currency or home_currency(spec)
         if isinstance(value, str) and parse_amount(value).asset != asset:
             yield ScenarioError(f"genesis.policies.{name}", f"expected an amount in {asset}")
+
+
+def _fixed_point_problems(path: str, number: int | Decimal) -> Iterator[ScenarioError]:
+    """Report a number that is negative, or can't be stored in units of 10^-4."""
+    try:
+        if ten_thousandths(number) < 0:
+            raise UnitError("expected a number of 0 or more")
+    except UnitError as error:
+        yield ScenarioError(path, f"{error}, got {number}")
 
 
 def _rate_problems(path: str, terms: TermsSpec) -> Iterator[ScenarioError]:

@@ -233,7 +233,12 @@ def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> st
         )
         hint = did_you_mean(rest, known)
         return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
-    # The selector is unknown, so look for the most helpful hint.
+    return _unknown_selector_problem(selector, scenario, names)
+
+
+def _unknown_selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> str:
+    """The error message for a selector that names nothing, with the most helpful hint."""
+    validators = seats(scenario)
     known = [*(node.id for node in ledger_nodes(scenario)), "primary"]
     what = "node" if "." in selector else "validator"
     groups = {
