@@ -12,6 +12,7 @@ import datetime
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import groupby
 from typing import Final
 
@@ -87,21 +88,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     for index in account_for(parsed, _COLUMNS, options, harmless="|".join(harmless)):
         _warn_of_yes_no_column(parsed, index, options)
 
-    def days_of(record: Record) -> Days:
-        if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
-            text = "the date is missing; if this is a heading, select its rows with where = "
-            raise FileError(text + inline({SECTION: record.at(0)}), record.line)
-        first = parsed.date(record.required("date"))
-        last = parsed.date(record.cells["until"]) if "until" in record.cells else first
-        if options.ends == "exclusive" and "until" in record.cells:
-            if last <= first:
-                text = 'with ends = "exclusive", a holiday must end after its first day'
-                raise FileError(
-                    f"{text}; correct the row or the option", record.line, 0, Remedy.STATED
-                )
-            last -= datetime.timedelta(1)
-        return list(span(first, last, record.line))
-
+    days_of = partial(_days_of, parsed=parsed, options=options)
     entries = converted(parsed, days_of, options, records)[0]
     # Most holidays last one day. If none does, the end dates are probably exclusive.
     if options.ends is None and all(len(entry) > 1 for entry in entries):
@@ -115,6 +102,21 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
             question = "list only holidays, or select them with where; if the market does close"
             options.warn(cause, question, line, lines={str(line): "record"})
     return days
+
+
+def _days_of(record: Record, parsed: Table, options: Reading) -> Days:
+    """The days of one row's holiday, from its first to its last. Raises ``FileError``."""
+    if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
+        text = "the date is missing; if this is a heading, select its rows with where = "
+        raise FileError(text + inline({SECTION: record.at(0)}), record.line)
+    first = parsed.date(record.required("date"))
+    last = parsed.date(record.cells["until"]) if "until" in record.cells else first
+    if options.ends == "exclusive" and "until" in record.cells:
+        if last <= first:
+            text = 'with ends = "exclusive", a holiday must end after its first day'
+            raise FileError(f"{text}; correct the row or the option", record.line, 0, Remedy.STATED)
+        last -= datetime.timedelta(1)
+    return list(span(first, last, record.line))
 
 
 def _names_holidays(parsed: Table, index: int) -> bool:

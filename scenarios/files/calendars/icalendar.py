@@ -242,7 +242,7 @@ class _Reader:
         for name, problem in event.errors:
             if name in _TIMES and is_selected:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
-        uid, instance = key = _identity(event)
+        uid, _ = key = _identity(event)
         if any("RANGE" in value.params for value in listed(event, "RECURRENCE-ID")):
             raise WithRemedy("changes all later occurrences: end the rule, and start another")
         if uid and _revision(event) < self._latest[key]:
@@ -257,6 +257,14 @@ class _Reader:
         if why:
             self.left_open[why][_title(event)] = None
             return
+        closes_market = self._add_days(event, zones, line, forced=forced)
+        if closes_market and not forced:
+            self._selected.append(places)
+
+    def _add_days(self, event: Any, zones: Zones, line: int, *, forced: bool) -> bool:
+        """Add the days on which an event closes the market, and return whether there are any. If
+        the event is ``forced`` by the option ``closed``, days that it covers in part count too."""
+        uid, instance = _identity(event)
         recurs = "RRULE" in event
         replaced = self._replaced[uid] if not instance and (recurs or "RDATE" in event) else ()
         closed_days = (
@@ -282,11 +290,10 @@ class _Reader:
                     remedy=Remedy.STATED,
                 )
         if len(closed_days) == before:
-            return
+            return False
         for readings in timing.disputed_rules():
             self._options.summary.warn(f"line {line}: the event {quoted(_title(event))} {readings}")
-        if not forced:
-            self._selected.append(places)
+        return True
 
     def check_properties(self) -> None:
         """Check the user's ``where``, and ask about any other property whose values differ between

@@ -166,20 +166,8 @@ def _convert_cell(
 ) -> str:
     """Apply the scale, sign and rounding to a cell's number; return it in scenario notation."""
     cell, currencies, token_decimals = record.cells[key], options.currencies, options.decimals
-    if asset not in currencies and asset.upper() in CURRENCIES:
-        asset = asset.upper()
-    number, cell_unit = (Decimal(0), "") if cell.value in NIL else table.figure(cell)
-    number = abs(number) if options.negative else number
-    if cell_unit in token_decimals:  # the cell names a token, as in "1.625 USDC"
-        if asset and currencies.get(asset) != cell_unit:
-            text = (
-                f"the amount is in {cell_unit}, but its row's currency is "
-                f"{currencies.get(asset, asset)}"
-            )
-            raise FileError(text, cell.line, cell.column)
-        asset, cell_unit = asset or cell_unit, ""
-    row_asset = asset
-    asset = asset or next(
+    number, cell_unit, row_asset = _number_unit_and_asset(table, cell, asset, options)
+    asset = row_asset or next(
         (word for word in options.units.get(key, "").split() if word in token_decimals), ""
     )
     asset, scale = asset_and_scale(table, record, options, key, cell_unit, asset, default)
@@ -202,10 +190,11 @@ def _convert_cell(
         _suggest_implied_decimals(cell)
     is_too_fine = number > 0 and not _is_whole(number, decimals)
     if is_too_fine and options.rounding:
-        minor = number.scaleb(decimals).to_integral_value(ROUNDINGS[options.rounding])
-        exact, number, rounded = number, minor.scaleb(-decimals), options.summary.rounded
-        count, change = rounded.get(asset, (0, Decimal(0)))
-        rounded[asset] = count + 1, change + (number - exact)
+        exact = number
+        minor = exact.scaleb(decimals).to_integral_value(ROUNDINGS[options.rounding])
+        number = minor.scaleb(-decimals)
+        count, change = options.summary.rounded.get(asset, (0, Decimal(0)))
+        options.summary.rounded[asset] = count + 1, change + (number - exact)
     try:
         return show_amount(whole_amount(number, asset, decimals), token_decimals)
     except UnitError as error:
@@ -217,6 +206,27 @@ def _convert_cell(
             message += "; give the amounts' scale in units or, to round each of them"
             raise OptionNeeded(message, cell.line, cell.column, rounding="half-even") from None
         raise FileError(message, cell.line, cell.column) from None
+
+
+def _number_unit_and_asset(
+    table: Table, cell: CellEntry, asset: str, options: Reading
+) -> tuple[Decimal, str, str]:
+    """Return a cell's number, the unit beside it, and the row's asset. A token that the cell names
+    is no unit: it must be the currency of the row's ``asset``, or stands in for a missing one."""
+    currencies = options.currencies
+    if asset not in currencies and asset.upper() in CURRENCIES:
+        asset = asset.upper()
+    number, cell_unit = (Decimal(0), "") if cell.value in NIL else table.figure(cell)
+    number = abs(number) if options.negative else number
+    if cell_unit in options.decimals:  # the cell names a token, as in "1.625 USDC"
+        if asset and currencies.get(asset) != cell_unit:
+            text = (
+                f"the amount is in {cell_unit}, but its row's currency is "
+                f"{currencies.get(asset, asset)}"
+            )
+            raise FileError(text, cell.line, cell.column)
+        asset, cell_unit = asset or cell_unit, ""
+    return number, cell_unit, asset
 
 
 def _question_decimal_point(table: Table, cell: CellEntry, options: Reading) -> None:

@@ -327,34 +327,41 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
             units.unreadable = units.unreadable or row
         if _OTHER_UNIT.search(letters):
             units.unknown = row
-        # Blank out each figure with its own unit. Then look for the phrases that state the table's
-        # unit: "Rs in million", "millions of EUR", "in millions", "(millions)", "in EUR", or one
-        # word.
-        letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda match: "w" * len(match[0]), letters)
-        phrases = (
-            r"C+[i(]*[Ss]+|[Ss]+[oi]?C+|i[Ss]+(?![so]?C)|\(S+\)|^S+$|(?<=[i(])C+(?![i(]*[Ss])|^C+$"
-        )
-        for phrase in re.finditer(phrases, letters):
-            named = zip(tokens[phrase.start() : phrase.end()], phrase[0], strict=True)
-            try:
-                unit = unit_of(
-                    " ".join(token.lower() for token, kind in named if kind in "CSs"), candidates
-                )
-            except ValueError:
-                units.unclear = row
-                continue
-            if unit.scale is not None:
-                units.scales.setdefault(unit.scale, row)
-            if unit.currency:
-                units.currencies.setdefault(unit.currency, row)
-        # A currency or scale outside those phrases may or may not apply to the table.
-        rest = re.sub(phrases, lambda match: "w" * len(match[0]), letters)
-        for token, letter in zip(tokens, rest, strict=True):
-            if letter == "C":
-                units.mentioned.setdefault(CURRENCY_WORDS[token.lower()], row)
-            elif letter == "S":
-                units.unclear = row
+        _add_stated_units(units, row, tokens, letters, candidates)
     return units
+
+
+def _add_stated_units(
+    units: Titles, row: SheetRow, tokens: list[str], letters: str, codes: Codes
+) -> None:
+    """Add the currencies and scales that one title or note names to ``units``. ``tokens`` and
+    ``letters`` are the row's text, as ``_classified`` returns it."""
+    # Blank out each figure with its own unit. Then look for the phrases that state the table's
+    # unit: "Rs in million", "millions of EUR", "in millions", "(millions)", "in EUR", or one
+    # word.
+    letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda match: "w" * len(match[0]), letters)
+    phrases = (
+        r"C+[i(]*[Ss]+|[Ss]+[oi]?C+|i[Ss]+(?![so]?C)|\(S+\)|^S+$|(?<=[i(])C+(?![i(]*[Ss])|^C+$"
+    )
+    for phrase in re.finditer(phrases, letters):
+        named = zip(tokens[phrase.start() : phrase.end()], phrase[0], strict=True)
+        unit_words = " ".join(token.lower() for token, kind in named if kind in "CSs")
+        try:
+            unit = unit_of(unit_words, codes)
+        except ValueError:
+            units.unclear = row
+            continue
+        if unit.scale is not None:
+            units.scales.setdefault(unit.scale, row)
+        if unit.currency:
+            units.currencies.setdefault(unit.currency, row)
+    # A currency or scale outside those phrases may or may not apply to the table.
+    rest = re.sub(phrases, lambda match: "w" * len(match[0]), letters)
+    for token, letter in zip(tokens, rest, strict=True):
+        if letter == "C":
+            units.mentioned.setdefault(CURRENCY_WORDS[token.lower()], row)
+        elif letter == "S":
+            units.unclear = row
 
 
 def suggested_scale(text: str, default: str) -> str:
