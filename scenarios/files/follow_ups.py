@@ -12,7 +12,7 @@ import datetime
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from itertools import combinations
+from itertools import chain, combinations
 from typing import Final
 
 from scenarios.files.advice import merged
@@ -91,29 +91,32 @@ def _likely_options(
         yield "units.quantity", f'units.quantity is {CHOICES}; with securities, like "ones, g"'
     if options.metals and "price" in fields:
         yield "units.price", 'units.price is like "per g"; with securities, "clean per 100, per g"'
-    for values in ([*dict.fromkeys(cells)] for cells in samples.values()):
-        if any(_is_negative(value) for value in values):
-            yield "negative", SIGNS
-        by_day, by_month = (_days(values, order) for order in ("day-first", "month-first"))
-        # Ask for the order of day and month if both orders parse equally well, but disagree.
-        if len(by_day) == len(by_month) and by_day != by_month:
-            yield "dates", ""
-        # Only an order of day and month that parses the most dates can be the right one.
-        max_parsed = max(len(by_day), len(by_month))
-        if any(
-            day.weekday() in options.weekend
-            for days in (by_day, by_month)
-            if len(days) == max_parsed
-            for day in days
-        ):
-            yield "weekends", 'weekends = "monday" moves rows off weekends, when the ledger is shut'
-        if len(values) > 1 and all(value[0].isalpha() and zone_of(value) for value in values):
-            yield "timezone", 'timezone is that of the market, like "Europe/Berlin"'
-        # Times such as 93000 (HHMMSS), or Unix times in seconds, milliseconds or microseconds.
-        if "time" in fields and all(
-            re.fullmatch(r"\d{5,6}|1\d{9}(\d{3}){,2}", value) for value in values
-        ):
-            yield "time_format", ""
+    for cells in samples.values():
+        yield from _options_for_column([*dict.fromkeys(cells)], fields, options)
+
+
+def _options_for_column(
+    values: list[str], fields: Collection[str], options: Reading
+) -> Iterator[tuple[str, str]]:
+    """Yield (option, explanation) for each option that a log column's distinct values suggest."""
+    if any(_is_negative(value) for value in values):
+        yield "negative", SIGNS
+    by_day, by_month = (_days(values, order) for order in ("day-first", "month-first"))
+    # Ask for the order of day and month if both orders parse equally well, but disagree.
+    if len(by_day) == len(by_month) and by_day != by_month:
+        yield "dates", ""
+    # Only an order of day and month that parses the most dates can be the right one.
+    max_parsed = max(len(by_day), len(by_month))
+    plausible = [days for days in (by_day, by_month) if len(days) == max_parsed]
+    if any(day.weekday() in options.weekend for day in chain(*plausible)):
+        yield "weekends", 'weekends = "monday" moves rows off weekends, when the ledger is shut'
+    if len(values) > 1 and all(value[0].isalpha() and zone_of(value) for value in values):
+        yield "timezone", 'timezone is that of the market, like "Europe/Berlin"'
+    # Times such as 93000 (HHMMSS), or Unix times in seconds, milliseconds or microseconds.
+    if "time" in fields and all(
+        re.fullmatch(r"\d{5,6}|1\d{9}(\d{3}){,2}", value) for value in values
+    ):
+        yield "time_format", ""
 
 
 def _is_negative(text: str) -> bool:

@@ -111,22 +111,29 @@ def find(
                 break
             others.append(header)
     if not best:
-        if not others:
-            raise FileError("is empty", remedy=Remedy.EXPORT)
-        # No row has all columns, so the error describes the row that looks most like a header. If
-        # a separator gives all rows the same number of cells, only its sheets are considered.
-        even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
-        others = [header for header in others if header.sheet.separator in even] or others
-        likeliest = max(others, key=lambda header: _rank_as_header(header, options))
-        raise _without_header(sheets, columns, options) or _lacking_columns(
-            likeliest, columns, options
-        )
+        raise _no_header_error(sheets, others, columns, options)
     best.sort(key=lambda header: -len(header.places))
     if len(best) > 1 and best[0].sheet.name and best[0].sheet.name != best[1].sheet.name:
         names = " and ".join(f'"{header.sheet.name}"' for header in best[:2])
         text = f"the sheets {names} both have such a table; to read the first"
         raise OptionNeeded(text, sheet=best[0].sheet.name)
     return best[0]
+
+
+def _no_header_error(
+    sheets: list[Sheet], candidates: list[Header], columns: tuple[Column, ...], options: Reading
+) -> FileError:
+    """The error for a file in which no row has all required columns. It describes the one of the
+    ``candidates`` that looks most like a header."""
+    if not candidates:
+        return FileError("is empty", remedy=Remedy.EXPORT)
+    # If a separator gives all rows the same number of cells, only its sheets are considered.
+    even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
+    candidates = [header for header in candidates if header.sheet.separator in even] or candidates
+    likeliest = max(candidates, key=lambda header: _rank_as_header(header, options))
+    return _without_header(sheets, columns, options) or _lacking_columns(
+        likeliest, columns, options
+    )
 
 
 def _is_evenly_split(sheet: Sheet) -> bool:

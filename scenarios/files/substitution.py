@@ -161,23 +161,7 @@ def fill(
     errors: list[ScenarioError] = []
     origins: Origins = {}
     genesis, directory = document.get("genesis"), Directory(document)
-    context = Reading(
-        file="",
-        currencies=_currencies(directory),
-        minor_codes=minor_codes(genesis),
-        first_rules=has_first_rules(genesis),
-        decimals=token_decimals(genesis),
-        series_places=directory.genesis.series_places(),
-        directory=directory,
-        earlier=earlier,
-        is_strict=Meanings.of(document).strict_files,
-        has_strict_units=Meanings.of(document).strict_units,
-        has_strict_weights=Meanings.of(document).strict_weights,
-        has_strict_signs=Meanings.of(document).explicit_amounts,
-        first_day=_first_day(document),
-        metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
-        has_stated_units=any(series.get("unit") for series in directory.series.values()),
-    )
+    context = _shared_reading(document, directory, earlier)
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
         """Read one data file; return a placeholder value if the file is refused."""
@@ -230,6 +214,30 @@ def fill(
             origins["genesis.balances"] = origin
         _add_holdings(document["genesis"], holdings, report)
     return errors, partial(_located, origins)
+
+
+def _shared_reading(
+    document: dict[str, Any], directory: Directory, earlier: EarlierReading
+) -> Reading:
+    """The settings that the scenario gives to all its data files, before any file's own options."""
+    genesis, meanings = document.get("genesis"), Meanings.of(document)
+    return Reading(
+        file="",
+        currencies=_currencies(directory),
+        minor_codes=minor_codes(genesis),
+        first_rules=has_first_rules(genesis),
+        decimals=token_decimals(genesis),
+        series_places=directory.genesis.series_places(),
+        directory=directory,
+        earlier=earlier,
+        is_strict=meanings.strict_files,
+        has_strict_units=meanings.strict_units,
+        has_strict_weights=meanings.strict_weights,
+        has_strict_signs=meanings.explicit_amounts,
+        first_day=_first_day(document),
+        metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
+        has_stated_units=any(series.get("unit") for series in directory.series.values()),
+    )
 
 
 def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], report: Report) -> None:

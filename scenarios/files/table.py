@@ -24,7 +24,7 @@ option would settle the question. ``options.summary`` collects notes and warning
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache
 from itertools import product
 from typing import Final
@@ -77,14 +77,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     options.summary.sheet = sheet.name
     skip = SkippedLines(options)
     rows = [row for row in sheet.rows[header.index + 1 :] if row.line not in skip]
-    units = {key: unit for key, unit in places.values() if unit}
-    # The first row may hold units, such as "EUR million", which add to those in the header.
-    if rows and _is_units(rows[0], places, columns):
-        for index, (key, _) in places.items():
-            if index < len(rows[0].cells) and rows[0].cells[index]:
-                unit_words = f"{units.get(key, '')} {words(rows[0].cells[index])}".split()
-                units[key] = " ".join(dict.fromkeys(unit_words))
-        del rows[0]
+    has_unit_row = rows and _is_units(rows[0], places, columns)
+    units = _stated_units(places, rows.pop(0).cells if has_unit_row else ())
     # Begin the list of titles and notes with the rows above the header (index -1: no header).
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     if remarks:
@@ -121,10 +115,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
     where_columns = _selecting_columns(header, options)
-    # A workbook may have formulas without a stored result. ``where`` can't compare such a cell.
-    if not sheet.separator:
-        for record, index in product(records, where_columns):
-            record.refuse_uncalculated(index)
+    _refuse_uncalculated(records, where_columns, header)  # ``where`` can't compare such a cell
     # Keep the totals for the check for double counting below. The option ``lines`` lets the user
     # declare a line to be a total, as in ``lines = { 14 = "total" }``, even a line that is skipped.
     has_totals = len(records) < len(table.records) or "total" in options.lines.values()
@@ -137,9 +128,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     records = _selected(records, header, doubts.lines, options)
     selected_lines = {record.line for record in records}
     _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
-    if not sheet.separator:
-        for record, index in product(records, places):
-            record.refuse_uncalculated(index)
+    _refuse_uncalculated(records, places, header)
     # ``where`` has left out a possible total. Warn if that may be a total of the selected rows too.
     for record in table.records:
         if record.line in doubts.questions and record.line not in selected_lines:
@@ -152,20 +141,44 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
             doubt_double_counting(table, totals, skipped, selected_lines, header, options)
         if options.skip:
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
-    # Note what the caller and the summary need: the number of rows, the hidden rows among them, the
-    # unrecognised columns that have content, and a workbook's cell formats.
-    filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     if hidden:
-        options.summary.hidden_lines = hidden.intersection(record.line for record in records)
-    unread = {n: names[n] for n in sorted(filled) if n not in places}
-    if len(records) * len(unread) > size * MAX_AREA:
-        raise too_large(size * MAX_AREA, "cells, counting empty ones")
-    table = replace(table, records=tuple(records), unread=unread)
-    if not sheet.separator:
-        for index, (key, _) in places.items():
-            table.formats[index + 1] = frozenset(cell.format for cell in table.column(key))
+        options.summary.hidden_lines = hidden & selected_lines
+    table = _with_selection(table, records, header, size * MAX_AREA)
     warn_of_unused_defaults(table, options)
+    return table
+
+
+def _stated_units(places: Places, unit_row: Sequence[Cell]) -> dict[str, str]:
+    """Map each column's key to the words of its unit. ``unit_row`` has the cells of a row of units
+    below the header, such as "EUR million", which add to the units in the header."""
+    units = {key: unit for key, unit in places.values() if unit}
+    for index, (key, _) in places.items():
+        if index < len(unit_row) and unit_row[index]:
+            unit_words = f"{units.get(key, '')} {words(unit_row[index])}".split()
+            units[key] = " ".join(dict.fromkeys(unit_words))
+    return units
+
+
+def _refuse_uncalculated(records: list[Record], indexes: Iterable[int], header: Header) -> None:
+    """Raises ``FileError`` if a workbook has a formula without a stored result in these columns."""
+    if not header.sheet.separator:
+        for record, index in product(records, indexes):
+            record.refuse_uncalculated(index)
+
+
+def _with_selection(table: Table, records: list[Record], header: Header, max_area: int) -> Table:
+    """Narrow ``table`` to ``records``. Note the unrecognised columns in which they have content,
+    and a workbook's cell formats. Raises ``FileError`` if that would exceed ``max_area`` cells."""
+    names = header.names
+    filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
+    unread = {n: names[n] for n in sorted(filled) if n not in header.places}
+    if len(records) * len(unread) > max_area:
+        raise too_large(max_area, "cells, counting empty ones")
+    table = replace(table, records=tuple(records), unread=unread)
+    if not header.sheet.separator:
+        for index, (key, _) in header.places.items():
+            table.formats[index + 1] = frozenset(cell.format for cell in table.column(key))
     return table
 
 
@@ -252,28 +265,29 @@ def _parse_rows(
             remarks.append(row)
             section = row.text
             skipped.append(row.line)
+            continue
         # The header is repeated, as at the top of each printed page.
-        elif row.cells == header_cells:
+        if row.cells == header_cells:
             skipped.append(row.line)
-        else:
-            record = _record(row, header.places, section)
-            # One amount spans several rows, so each of those rows would count it in full.
-            if merged := amounts.intersection(row.merged):
-                text = "the amount's cell is merged with the one above; unmerge them"
-                error = FileError(text, row.line, min(merged) + 1)
-                if not options.where:
-                    raise error
-                damaged[row.line] = error
-            # The row is longer than the header. An unquoted 1,500 may have become two cells.
-            if header.sheet.separator == "," and any(row.cells[len(header_cells) :]):
-                numeric = (record.cells.get(column.key) for column in columns if column.numeric)
-                if split := _split_number(row, filter(None, numeric)):
-                    # The extra cell shifts all later cells. If ``where`` tests one of those, it
-                    # can't tell whether the row is needed, so the error can't wait.
-                    if not options.where or split.column <= last_where_index:
-                        raise split
-                    damaged[row.line] = split
-            records.append(replace(record, cells=defaults | record.cells) if defaults else record)
+            continue
+        record = _record(row, header.places, section)
+        # One amount spans several rows, so each of those rows would count it in full.
+        if merged := amounts.intersection(row.merged):
+            text = "the amount's cell is merged with the one above; unmerge them"
+            error = FileError(text, row.line, min(merged) + 1)
+            if not options.where:
+                raise error
+            damaged[row.line] = error
+        # The row is longer than the header. An unquoted 1,500 may have become two cells.
+        if header.sheet.separator == "," and any(row.cells[len(header_cells) :]):
+            numeric = (record.cells.get(column.key) for column in columns if column.numeric)
+            if split := _split_number(row, filter(None, numeric)):
+                # The extra cell shifts all later cells. If ``where`` tests one of those, it
+                # can't tell whether the row is needed, so the error can't wait.
+                if not options.where or split.column <= last_where_index:
+                    raise split
+                damaged[row.line] = split
+        records.append(replace(record, cells=defaults | record.cells) if defaults else record)
     if long := [row.line for row in remarks if len(row.text) > MAX_REMARK]:
         text = f"a title or note has more than {MAX_REMARK:,} characters; to leave it out"
         raise OptionNeeded(text, long[0], skip=long)

@@ -175,15 +175,8 @@ class Scanner:
 
     def _start(self, tag: str, attributes: dict[str, str]) -> None:
         """Handle an XML start tag: enforce the limits, and record what the element says."""
-        self._elements += 1
-        max_elements = max(4 * self._limits.cells, 100_000)
-        if self._elements + int(attributes.get("uniqueCount", 0)) > max_elements:
-            raise WithRemedy(f"the file has more than {max_elements:,} cells and labels; {ALONE}")
         name = tag.rpartition(":")[2]
-        if name == "sheet" or tag == "table:table":
-            self._sheet_count += 1
-        if self._sheet_count > self._limits.sheets:
-            raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
+        self._count_element(attributes, is_sheet=name == "sheet" or tag == "table:table")
         if tag.startswith("table:"):
             self._start_open_document(name, attributes)
         elif tag == "text:p" and self._number_cells:
@@ -213,14 +206,29 @@ class Scanner:
             first, _, last = attributes.get("ref", "").partition(":")
             top, left = _cell_at(first, 0, 0)
             self._marks.merged.setdefault(top, []).append((left, _cell_at(last, 0, 0)[0]))
-        elif name == "numFmt":
+        else:
+            self._start_style(name, attributes)
+
+    def _count_element(self, attributes: dict[str, str], *, is_sheet: bool) -> None:
+        """Raises ``WithRemedy`` if an XML element exceeds the limit on cells or on sheets."""
+        self._elements += 1
+        max_elements = max(4 * self._limits.cells, 100_000)
+        if self._elements + int(attributes.get("uniqueCount", 0)) > max_elements:
+            raise WithRemedy(f"the file has more than {max_elements:,} cells and labels; {ALONE}")
+        if is_sheet:
+            self._sheet_count += 1
+        if self._sheet_count > self._limits.sheets:
+            raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
+
+    def _start_style(self, name: str, attributes: dict[str, str]) -> None:
+        """Record an xlsx number format or cell style; ignore any other element."""
+        if name == "numFmt":
             self._codes.setdefault(attributes.get("numFmtId", ""), attributes.get("formatCode", ""))
         elif name == "cellXfs":
             self._styles, self._indents = {}, {}
         elif name == "xf":
-            self._styles[str(len(self._styles))] = self._codes.get(
-                attributes.get("numFmtId", ""), ""
-            )
+            code = self._codes.get(attributes.get("numFmtId", ""), "")
+            self._styles[str(len(self._styles))] = code
 
     def _text(self, text: str) -> None:
         if self._value is not None:

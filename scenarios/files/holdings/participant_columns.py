@@ -147,24 +147,7 @@ def _column_indexes(header: Header, options: Reading) -> dict[str, int]:
     """Map each field or asset to the index of its column. Raises ``OptionNeeded`` for columns whose
     meaning is unknown."""
     titles = header.names
-    places = _stated_columns(titles, options)
-    unknown = {}
-    for index, title in enumerate(titles):
-        cells = cells_below(header.sheet, header.index, index)
-        is_unread = options.ignores(title) or HARMLESS.fullmatch(words(title))
-        if cells and index not in places.values() and not is_unread:
-            unknown[index] = cells
-
-    # A meaning that fits two columns is given to neither.
-    likely = {index: _meaning(header, index, cells, options) for index, cells in unknown.items()}
-    columns_per_key = Counter(likely.values())
-    for index, key in likely.items():
-        is_serial = titles[index] == f"column {index + 1}" and counts_rows(unknown[index])
-        if key and columns_per_key[key] == 1 and key not in places:
-            places[key] = index
-            del unknown[index]
-        elif is_serial or any(same(titles[index], name) for name in options.where):
-            del unknown[index]
+    places, unknown = _recognised_columns(header, options)
     if (
         "country" not in places
         and (country := _country_index(titles, unknown, places, options)) is not None
@@ -195,6 +178,33 @@ def _column_indexes(header: Header, options: Reading) -> dict[str, int]:
                 example["columns"] = {"name": recognised["name"] + 1}
         raise question
     return places
+
+
+def _recognised_columns(
+    header: Header, options: Reading
+) -> tuple[dict[str, int], dict[int, list[str]]]:
+    """Return the index of each field or asset whose column is stated or has a clear meaning, and by
+    index the sampled cells of the columns that still need a meaning."""
+    titles = header.names
+    places = _stated_columns(titles, options)
+    unknown = {}
+    for index, title in enumerate(titles):
+        cells = cells_below(header.sheet, header.index, index)
+        is_unread = options.ignores(title) or HARMLESS.fullmatch(words(title))
+        if cells and index not in places.values() and not is_unread:
+            unknown[index] = cells
+
+    # A meaning that fits two columns is given to neither.
+    likely = {index: _meaning(header, index, cells, options) for index, cells in unknown.items()}
+    columns_per_key = Counter(likely.values())
+    for index, key in likely.items():
+        is_serial = titles[index] == f"column {index + 1}" and counts_rows(unknown[index])
+        if key and columns_per_key[key] == 1 and key not in places:
+            places[key] = index
+            del unknown[index]
+        elif is_serial or any(same(titles[index], name) for name in options.where):
+            del unknown[index]
+    return places, unknown
 
 
 def _country_index(
