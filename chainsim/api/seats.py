@@ -210,31 +210,16 @@ def _changed(
     """The validators after ``--add``, ``--remove`` and ``--move``. Raises ``Refused``."""
     members = {validator.id: validator for validator in seats(scenario)}
     names = NodeNames.of(scenario)
-    cities = [validator.city for validator in members.values()]
-    cities += standby_cities(scenario)
-    if scenario.reliability is not None:
-        cities += scenario.reliability.overrides("city")
-    if (latency := scenario.network.latency) in matrix_names():
-        cities += city_matrix(latency).cities
-
-    def spelled(city: str) -> str:
-        """The city as it is already spelled; a second spelling would count as another site."""
-        if city in cities:  # older schemas may keep two spellings apart
-            return city
-        for known in cities:
-            if city_key(known) == city_key(city):
-                return known
-        cities.append(city)
-        return city
-
+    cities = _known_cities(scenario)
     for text in move:
         id_, _, city = text.partition(":")
         if not city:
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
         id_ = _known(names.selector(id_), members)
         moved = members[id_]
-        members[id_] = replace(moved, city=spelled(city))
-        if moved.second_site and moved.second_site.city == spelled(city):
+        city = _spelled(city, cities)
+        members[id_] = replace(moved, city=city)
+        if moved.second_site and moved.second_site.city == city:
             raise Refused(f"{id_} has its standby in {moved.second_site.city}; name another city")
     for id_ in remove:
         del members[_known(names.selector(id_), members)]
@@ -247,11 +232,33 @@ def _changed(
         id_ = ADDED_PREFIX + (role if number == 1 else f"{role}-{number}")
         while id_ in members:
             id_ += f"-{number}"
-        city = spelled(city)
+        city = _spelled(city, cities)
         members[id_] = Validator(id=id_, role=role, city=city)  # type: ignore[arg-type]
     if not members:
         raise Refused("these changes would remove every validator")
     return list(members.values())
+
+
+def _known_cities(scenario: Scenario) -> list[str]:
+    cities = [validator.city for validator in seats(scenario)]
+    cities += standby_cities(scenario)
+    if scenario.reliability is not None:
+        cities += scenario.reliability.overrides("city")
+    if (latency := scenario.network.latency) in matrix_names():
+        cities += city_matrix(latency).cities
+    return cities
+
+
+def _spelled(city: str, cities: list[str]) -> str:
+    """The city as ``cities`` spells it; a second spelling would count as another site. A new city
+    is appended to ``cities``."""
+    if city in cities:  # older schemas may keep two spellings apart
+        return city
+    for known in cities:
+        if city_key(known) == city_key(city):
+            return known
+    cities.append(city)
+    return city
 
 
 def _known(id_: str, members: dict[str, Validator]) -> str:

@@ -35,6 +35,7 @@ from nodes.ledger.values.records import PARTITIONS
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
     from chainsim.processes.deployed.intents import Intent
+    from chainsim.processes.deployed.orders import Order
     from chainsim.processes.deployed.queries import PaymentState
     from chainsim.processes.deployed.submit import OperatorClient, Result
 
@@ -147,8 +148,7 @@ def command(
 
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
     from chainsim.processes.deployed.folder import Folder
-    from chainsim.processes.deployed.keys import rotation_body
-    from chainsim.processes.deployed.orders import Order, order_of, read_orders
+    from chainsim.processes.deployed.orders import Order, read_orders
     from chainsim.processes.deployed.submit import OperatorClient, client_of, submit
 
     # Refuse options that contradict each other.
@@ -165,8 +165,8 @@ def command(
     if yes and sign is None:
         raise Refused("--yes requires --sign FILE")
     if modes := sum(map(bool, (request, sign, send))):
-        extra = file, balance, receipt, reference, cosigners, abandon, transaction and not request
-        if modes > 1 or any(extra) or (as_json and not send):
+        has_other_option = any((file, balance, receipt, reference, cosigners, abandon))
+        if modes > 1 or has_other_option or (transaction and not request) or (as_json and not send):
             raise Refused("give TYPE --body FIELDS --request FILE, --sign FILE or --send FILE")
     # The options that only read from the network.
     try:
@@ -192,24 +192,17 @@ def command(
         sender, cosigner_folders = Folder(folder), [Folder(other) for other in cosigners]
         orders = None if file is None else read_orders(sender, file)
         if orders == []:
-            if as_json:
-                output.write_json({"party": sender.id, "results": [], "exit_code": 0})
-            else:
-                output.write(f"{file} has no transactions, so nothing was sent.\n")
-            return ExitCode.OK
+            return _report_empty_file(sender, file, as_json)
         if sign is not None:
             return request_file.show_and_sign(sender, sign, ask=not yes)
         if transaction is not None:
-            if transaction.upper() == "KEY_ROTATE" and not body:
-                body = rotation_body(sender)
-            orders = [order_of(sender, transaction, body, reference)]
+            orders = [_typed_order(sender, transaction, body, reference)]
         for order in orders or ():
             for warning in order.warnings:
                 output.note(f"Warning: {warning}.")
         if request is not None:
-            return request_file.write_or_show(
-                sender, request, orders[0].operation if orders else None
-            )
+            operation = orders[0].operation if orders else None
+            return request_file.write_or_show(sender, request, operation)
         if send:
             orders = [Order(RequestFile.read(sender, send).operation())]
         if abandon:
@@ -233,6 +226,24 @@ def command(
         again = f"{output.invocation()} submit {sender.quoted}"
         output.note(f"Can't write the result: {lost.strerror}. To see it, run: {again}")
     return code
+
+
+def _typed_order(sender: Folder, transaction: str, body: str, reference: str | None) -> Order:
+    """Builds the order for TYPE and ``--body``. KEY_ROTATE needs no body: one is generated."""
+    from chainsim.processes.deployed.keys import rotation_body
+    from chainsim.processes.deployed.orders import order_of
+
+    if transaction.upper() == "KEY_ROTATE" and not body:
+        body = rotation_body(sender)
+    return order_of(sender, transaction, body, reference)
+
+
+def _report_empty_file(sender: Folder, file: Path | None, as_json: bool) -> int:
+    if as_json:
+        output.write_json({"party": sender.id, "results": [], "exit_code": 0})
+    else:
+        output.write(f"{file} has no transactions, so nothing was sent.\n")
+    return ExitCode.OK
 
 
 def _warn_of_validators(warning: str) -> None:

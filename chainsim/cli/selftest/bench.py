@@ -5,7 +5,9 @@ Each benchmark is called a *row*, after its line in the table of results.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import rich_click as click
 
@@ -14,6 +16,9 @@ from chainsim.cli.common.installation import run_from_checkout
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.output_files import write_or_refuse
 from scenarios.errors import did_you_mean
+
+if TYPE_CHECKING:
+    from chainsim.benchmark.measure import BenchRow
 
 
 @click.command("bench")
@@ -60,9 +65,8 @@ def command(
         given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
         return run_from_checkout("bench --growth", "tools.growth.command", given)
 
-    from chainsim.benchmark import runner, table
+    from chainsim.benchmark import runner
     from chainsim.benchmark.catalogue import ENTRIES, default_rows
-    from chainsim.benchmark.measure import BenchmarkFailed
 
     if listing:
         for name, entry in ENTRIES.items():
@@ -75,11 +79,20 @@ def command(
         before = {} if compare is None else {row.name: row for row in runner.read(compare).rows}
     except runner.NotSaved as problem:
         raise click.UsageError(str(problem)) from problem
-    wanted = rows or default_rows(long=everything)
+    return _measure_and_print(rows or default_rows(long=everything), before, save, as_json)
+
+
+def _measure_and_print(
+    names: Iterable[str], before: dict[str, BenchRow], save: Path | None, as_json: bool
+) -> int:
+    """Measures the named rows and returns the exit code. ``before`` has the rows of --compare."""
+    from chainsim.benchmark import runner, table
+    from chainsim.benchmark.measure import BenchmarkFailed
+
     if not as_json:
         output.write(table.HEADER + ("  change\n" if before else "\n"))
     measured = []
-    for name in wanted:
+    for name in names:
         try:
             row = runner.measured(name)
         except BenchmarkFailed as problem:
@@ -92,8 +105,7 @@ def command(
             write_or_refuse(save, runner.encoded(tuple(measured)))
     if as_json:
         output.write_file(runner.encoded(tuple(measured)).decode())
-        return ExitCode.OK
-    if before:
+    elif before:
         for text in (*table.differences(tuple(measured), before), table.NOISE):
             output.write(text + "\n")
     return ExitCode.OK

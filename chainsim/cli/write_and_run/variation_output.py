@@ -59,14 +59,26 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
         _show_load_notes(rows)
     if note := hold_up_note(rows):
         console.print(note, style="dim")
-    points = by_point(rows)
-    if len(rows) > len(points):
-        seeds = "the seeds that tried a value" if further else f"{len(rows) // len(points)} seeds"
-        is_even = any(len(runs) % 2 == 0 for runs in points.values())
-        which = ": the better of the two middle values" if is_even else ""
-        console.print(f"medians of {seeds}{which}", style="dim")
-        if any(harm in MONEY for row in rows for harm in row.money.harms):
-            console.print("amounts of money are those of the worst seed", style="dim")
+    _show_median_notes(rows, is_search=bool(further))
+    _show_outcome_notes(rows)
+
+
+def _show_median_notes(rows: Sequence[RunRow], *, is_search: bool) -> None:
+    """Prints how the table combines several seeds of one point, if it does."""
+    console, points = output.console(), by_point(rows)
+    if len(rows) == len(points):
+        return
+    seeds = "the seeds that tried a value" if is_search else f"{len(rows) // len(points)} seeds"
+    is_even = any(len(runs) % 2 == 0 for runs in points.values())
+    which = ": the better of the two middle values" if is_even else ""
+    console.print(f"medians of {seeds}{which}", style="dim")
+    if any(harm in MONEY for row in rows for harm in row.money.harms):
+        console.print("amounts of money are those of the worst seed", style="dim")
+
+
+def _show_outcome_notes(rows: Sequence[RunRow]) -> None:
+    """Prints what the table's verdicts mean, and the runs' forks, idle faults and warnings."""
+    console = output.console()
     for harm, verdict in HARMS.items():
         if verdict in map(verdict_of, rows):
             console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")

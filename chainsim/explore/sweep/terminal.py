@@ -158,9 +158,6 @@ def _worst_table(reports: Sequence[SweepReport]) -> Table:
 def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -> RenderableType:
     """Render one sweep in full: its verdict, its failures, its speed and what it covered.
 
-    Each group of failures is followed by up to two hints. The first says how to reproduce the
-    failure, as in "chainsim shrink FOLDER". The second shows it step by step, as in "chainsim
-    replay FOLDER --timeline". To *shrink* is to reduce a scenario to the smallest that still fails.
     The other arguments are those of ``render``; ``flag`` is this sweep's item of ``flags``.
     """
     lines: list[RenderableType] = [_verdict(sweep)]
@@ -169,35 +166,7 @@ def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -
         lines.append(Text(f"  Aborted: {sweep.lost}. {kept}", style="bold red"))
     for group in sweep.groups[:GROUPS_SHOWN]:
         lines += _failure_lines(group)
-        # Two executions of one seed differed. No single run shows that, so give general advice.
-        if group.is_mismatch:
-            lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
-            continue
-        # The first hint. ``run_dir`` is the folder of the failing run; "" if none was saved.
-        folder = shell.quote(group.run_dir)
-        if group.needs_hash_seed and arguments:
-            # The failure depends on Python's random hashing. Suggest the same sweep without that.
-            prefix = shell.assignment("PYTHONHASHSEED", "0")
-            lines.append(_copyable(f"  {prefix}{program} {arguments}"))
-        elif group.repeat:
-            # No saved run shows the failure, so the group brings its own command. "The ledger
-            # alone" is a run that feeds transactions to a ledger, without network or consensus.
-            where = " on the ledger alone" if group.ledger_only else ""
-            lines.append(_copyable(f"  repeat it{where}: {group.repeat}"))
-        elif group.shrunk:
-            # The scenario was shrunk already, and ``shrunk`` is the path of the result.
-            how = " (run it with --spec)" if group.check == SPECIFICATION else ""
-            how = f" (run it with{flag})" if flag else how
-            lines.append(_copyable(f"  smallest: {group.shrunk}{how}"))
-        elif group.run_dir:
-            lines.append(_copyable(f"  {program} shrink {folder}{flag}", "dim"))
-        # The second hint. A run of the consensus protocol without a ledger (``ALONE``) is shown by
-        # running its shrunk scenario. Other runs are replayed from their folder.
-        if group.shrunk and ALONE in group.faults:
-            lines.append(_copyable(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim"))
-        elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
-            which = shell.comment("the run before shrinking") if group.shrunk else ""
-            lines.append(_copyable(f"  {program} replay {folder} --timeline{which}", "dim"))
+        lines += _hints(group, program, flag, arguments)
     if more := sweep.groups[GROUPS_SHOWN:]:
         lines.append(Text(f"\nand {plural(len(more), 'more group')} (see --json)"))
     if sweep.groups:
@@ -209,6 +178,44 @@ def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -
     if sweep.runs:
         lines.append(Text(f"  {_statistics(sweep)}", style="dim"))
     return Lines(*lines, *_coverage_lines(sweep))
+
+
+def _hints(group: Group, program: str, flag: str, arguments: str) -> Iterator[Text]:
+    """Yields up to two hints for a group of failures.
+
+    The first says how to reproduce the failure, as in "chainsim shrink FOLDER". The second shows it
+    step by step, as in "chainsim replay FOLDER --timeline". To *shrink* is to reduce a scenario to
+    the smallest that still fails.
+    """
+    # Two executions of one seed differed. No single run shows that, so give general advice.
+    if group.is_mismatch:
+        yield Text(f"  {determinism.ADVICE}", style="dim")
+        return
+    # The first hint. ``run_dir`` is the folder of the failing run; "" if none was saved.
+    folder = shell.quote(group.run_dir)
+    if group.needs_hash_seed and arguments:
+        # The failure depends on Python's random hashing. Suggest the same sweep without that.
+        prefix = shell.assignment("PYTHONHASHSEED", "0")
+        yield _copyable(f"  {prefix}{program} {arguments}")
+    elif group.repeat:
+        # No saved run shows the failure, so the group brings its own command. "The ledger
+        # alone" is a run that feeds transactions to a ledger, without network or consensus.
+        where = " on the ledger alone" if group.ledger_only else ""
+        yield _copyable(f"  repeat it{where}: {group.repeat}")
+    elif group.shrunk:
+        # The scenario was shrunk already, and ``shrunk`` is the path of the result.
+        how = " (run it with --spec)" if group.check == SPECIFICATION else ""
+        how = f" (run it with{flag})" if flag else how
+        yield _copyable(f"  smallest: {group.shrunk}{how}")
+    elif group.run_dir:
+        yield _copyable(f"  {program} shrink {folder}{flag}", "dim")
+    # The second hint. A run of the consensus protocol without a ledger (``ALONE``) is shown by
+    # running its shrunk scenario. Other runs are replayed from their folder.
+    if group.shrunk and ALONE in group.faults:
+        yield _copyable(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim")
+    elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
+        which = shell.comment("the run before shrinking") if group.shrunk else ""
+        yield _copyable(f"  {program} replay {folder} --timeline{which}", "dim")
 
 
 def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
