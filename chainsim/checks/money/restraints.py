@@ -16,6 +16,7 @@ ledger should have refused it), and notes the expected postings (balance changes
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final
 
@@ -60,29 +61,15 @@ class Restraints(MoneyProperty):
         """Yield a violation for each balance change that a freeze, bar or licence forbids."""
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
-        changes: dict[tuple[str, str], int] = {}
-        # A scenario's action `move` (an investor changes custodian) is sent as a forced transfer.
-        # It is no seizure, so it must not let frozen assets escape to an unfrozen account.
-        is_escape, body = False, step.body
-        if isinstance(body, ForcedTransfer) and body.order == "move":
-            source, target = books.accounts.get(body.source), books.accounts.get(body.target)
-            has_one_owner = source and target and source.owner == target.owner
-            is_escape = bool(has_one_owner) and not books.is_frozen(body.target)
+        is_escape = self._escapes_freeze(step)
         for posting in step.receipt.postings:
-            account, asset = place = posting.account, posting.asset
-            changes[place] = changes.get(place, 0) + posting.delta
+            account, asset = posting.account, posting.asset
             if posting.partition == "frozen" and posting.delta < 0:
                 books.counts["unfrozen"] += 1
                 if is_escape or type_name not in UNFREEZES or redeemed not in (None, asset):
                     what = "takes {} that is frozen in {}"
                     yield Text(what, books.shown(-posting.delta, asset), account)
-        # Tax that is withheld from a coupon is as exempt as the coupon, so leave it out.
-        for income in step.income:
-            series = books.securities[income.series].terms
-            if series.tax and type_name != "DVP_SETTLE" and income.tax:
-                place = series.tax.account, series.currency
-                changes[place] = changes.get(place, 0) - income.tax
-        for (account, asset), change in changes.items():
+        for (account, asset), change in self._net_changes(step).items():
             ordered = type_name in MAY_DEBIT_FROZEN and redeemed in (None, asset) and not is_escape
             if change < 0 and not ordered and books.is_frozen(account):
                 frozen = books.describe_freeze(account)
@@ -100,6 +87,28 @@ class Restraints(MoneyProperty):
                 if not self._may_take_in(firm.licence, type_name):
                     where = f"{account} at {firm.id}, which is {firm.licence}"
                     yield Text("brings {} to {}", books.shown(change, asset), where)
+
+    def _escapes_freeze(self, step: AuditStep) -> bool:
+        # A scenario's action `move` (an investor changes custodian) is sent as a forced transfer.
+        # It is no seizure, so it must not let frozen assets escape to an unfrozen account.
+        books, body = self.books, step.body
+        if not isinstance(body, ForcedTransfer) or body.order != "move":
+            return False
+        source, target = books.accounts.get(body.source), books.accounts.get(body.target)
+        has_one_owner = source and target and source.owner == target.owner
+        return bool(has_one_owner) and not books.is_frozen(body.target)
+
+    def _net_changes(self, step: AuditStep) -> dict[tuple[str, str], int]:
+        """Sum the transaction's postings by account and asset."""
+        changes: dict[tuple[str, str], int] = defaultdict(int)
+        for posting in step.receipt.postings:
+            changes[posting.account, posting.asset] += posting.delta
+        # Tax that is withheld from a coupon is as exempt as the coupon, so leave it out.
+        for income in step.income:
+            series = self.books.securities[income.series].terms
+            if series.tax and step.receipt.type != "DVP_SETTLE" and income.tax:
+                changes[series.tax.account, series.currency] -= income.tax
+        return changes
 
     def _may_take_in(self, licence: str, type_name: str) -> bool:
         policies = self.books.policies

@@ -189,14 +189,18 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
     if body.isin and body.isin in books.isins:
         yield Objection(SECURITIES, "{} is the ISIN of {}", body.isin, books.isins[body.isin])
     if step.succeeded and not invalid:
-        security = books.securities.setdefault(body.id, Security(series))
-        books.take_census(security)
-        books.isins.setdefault(body.isin, body.id)
-        books.record_days.add((date.min, body.id))
-        if body.underlying:
-            books.backs[body.underlying] = body.id
-        if books.today:
-            coupon_books.record_due(books, security, books.today, books.day(1))
+        _record_series(books, series)
+
+
+def _record_series(books: Books, series: Series) -> None:
+    security = books.securities.setdefault(series.id, Security(series))
+    books.take_census(security)
+    books.isins.setdefault(series.isin, series.id)
+    books.record_days.add((date.min, series.id))
+    if series.underlying:
+        books.backs[series.underlying] = series.id
+    if books.today:
+        coupon_books.record_due(books, security, books.today, books.day(1))
 
 
 def _redeem(step: AuditStep, body: Redeem) -> Objections:

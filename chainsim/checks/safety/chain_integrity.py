@@ -21,7 +21,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, NodeChanged, Record
 from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.messages import Certificate, Vote
-from consensus.types import Digest, NodeId, Sequence
+from consensus.types import Committee, Digest, NodeId, Sequence
 from nodes.block import Block, Header
 from nodes.merkle import root as merkle_root
 
@@ -161,6 +161,21 @@ class ChainIntegrity(Check):
         if (certificate.sequence, certificate.digest) != (header.height, header.batch_digest):
             certified = certificate.sequence, short(certificate.digest)
             return Text("its certificate is for {} {}", *certified)
+        signers, wrong = self._check_votes(header, certificate, committee)
+        self._certificates += 1
+        if len(signers) >= committee.safe_quorum:
+            return ""
+        votes = f"{self.context.protocol.votes[-1].TYPE.upper()}s"
+        what = "its certificate holds {} valid {} of distinct validators, {} are needed"
+        problem = Text(what + " (PBFT rules 2 and 5)", len(signers), votes, committee.safe_quorum)
+        if unsafe := unsafe_quorum([committee]):
+            wrong.append(unsafe.blame)
+        return problem + f": {', '.join(wrong) or 'there are no others'}"
+
+    def _check_votes(
+        self, header: Header, certificate: Certificate, committee: Committee
+    ) -> tuple[set[NodeId], list[str]]:
+        """Returns the signers of the valid votes, and what is wrong with each other vote."""
         wanted = (self.context.chain, certificate.epoch, certificate.view, header.height)
         signers = set()
         wrong = []
@@ -188,17 +203,7 @@ class ChainIntegrity(Check):
             else:
                 signers.add(vote.sender)
                 valid[vote.sender] = vote
-        self._certificates += 1
-        if len(signers) < committee.safe_quorum:
-            votes = f"{self.context.protocol.votes[-1].TYPE.upper()}s"
-            what = "its certificate holds {} valid {} of distinct validators, {} are needed"
-            problem = Text(
-                what + " (PBFT rules 2 and 5)", len(signers), votes, committee.safe_quorum
-            )
-            if unsafe := unsafe_quorum([committee]):
-                wrong.append(unsafe.blame)
-            return problem + f": {', '.join(wrong) or 'there are no others'}"
-        return ""
+        return signers, wrong
 
     def forget(self, last: Sequence) -> None:
         """Free the memory of the verified blocks and votes up to the height ``last``."""

@@ -57,23 +57,7 @@ def refused_steps(
             refused[result.client, result.number] = result
         elif _is_partial(result):
             partial.add((result.client, result.number))
-    planned = [(s.workload, s, number) for s, number in submissions if s.workload is not None]
-    accepted = {
-        (s.party, n): s.task for _, s, n in planned if s.task and (s.party, n) not in refused
-    }
-    begun = set(accepted.values())
-    completed = {task for request, task in accepted.items() if request not in partial}
-    groups: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
-    for index, submission, number in planned:
-        receipt = refused.get((submission.party, number))
-        if receipt is None or submission.expect_code or submission.verb:
-            continue
-        # A task that paid only some accounts is incomplete, but explains a refusal as a duplicate.
-        if submission.task in (begun if receipt.code == E_DUP else completed):
-            continue
-        if not _named(expect, receipt):
-            _, refusals = groups.setdefault((index, receipt.type, receipt.code), (submission, []))
-            refusals.append(receipt)
+    groups = _unexpected_refusals(expect, submissions, refused, partial)
     details = Refusals(scenario, (s for s, _ in submissions if groups))
     missed = _missed_closes(requests) if requests and groups else set()
     for (index, type_name, _), (first, refusals) in groups.items():
@@ -104,6 +88,36 @@ def _missed_closes(requests: Requests) -> set[tuple[str, int]]:
         if row.plan and row.type in _ORDERS and row.code in TOO_LATE
         if row.step in requests.deferred or requests.client_down_us(row) or requests.outage_us(row)
     }
+
+
+def _unexpected_refusals(
+    expect: Expect,
+    submissions: Sequence[tuple[Submission, int]],
+    refused: dict[tuple[str, int], Receipt],
+    partial: set[tuple[str, int]],
+) -> dict[tuple[int, str, str], tuple[Submission, list[Receipt]]]:
+    """Group the unexpected refusals by workload index, type and code, each group with its first
+    submission. ``refused`` and ``partial`` identify requests by sender and number."""
+    planned = [(s.workload, s, number) for s, number in submissions if s.workload is not None]
+    accepted = {
+        (submission.party, number): submission.task
+        for _, submission, number in planned
+        if submission.task and (submission.party, number) not in refused
+    }
+    begun = set(accepted.values())
+    completed = {task for request, task in accepted.items() if request not in partial}
+    groups: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
+    for index, submission, number in planned:
+        receipt = refused.get((submission.party, number))
+        if receipt is None or submission.expect_code or submission.verb:
+            continue
+        # A task that paid only some accounts is incomplete, but explains a refusal as a duplicate.
+        if submission.task in (begun if receipt.code == E_DUP else completed):
+            continue
+        if not _named(expect, receipt):
+            _, refusals = groups.setdefault((index, receipt.type, receipt.code), (submission, []))
+            refusals.append(receipt)
+    return groups
 
 
 def _is_partial(receipt: Receipt) -> bool:

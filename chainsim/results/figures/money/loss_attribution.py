@@ -26,7 +26,7 @@ from chainsim.results.figures.money.worst_rows import limit_of
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause, joint
-from chainsim.results.values.money.obligations import BREACHES, Kind
+from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind
 from chainsim.results.values.money.orders import joint_order
 from chainsim.results.values.money.setbacks import (
     Business,
@@ -135,12 +135,7 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         yield anyway
         return
 
-    cause = plain_cause(twin.cause)
-    if cause and cause.move and row.settled_us is not None:
-        # ``move`` is an investor's change of custodian. It explains no delay, so skip it.
-        cause = plain_cause(cause.delay or None)
-    if twin.cause and twin.prolonged_by:  # an absent party explains the delay; keep any outage too
-        cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
+    cause = _cause_of_harm(row, twin)
     caused = anyway._replace(origin="faults", cause=cause)
     if twin.is_offset(row.outcome):
         anyway = anyway._replace(cause=cause, is_offset=True)
@@ -162,6 +157,16 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         yield caused._replace(result="later", baseline_us=max(0, row.lateness.us - added_us))
     else:
         yield anyway
+
+
+def _cause_of_harm(row: Movement, twin: Comparison) -> Cause | None:
+    cause = plain_cause(twin.cause)
+    if cause and cause.move and row.settled_us is not None:
+        # ``move`` is an investor's change of custodian. It explains no delay, so skip it.
+        cause = plain_cause(cause.delay or None)
+    if twin.cause and twin.prolonged_by:  # an absent party explains the delay; keep any outage too
+        cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
+    return cause
 
 
 def plain_cause(cause: Cause | None) -> Cause | None:
