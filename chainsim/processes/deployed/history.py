@@ -152,6 +152,25 @@ class History:
                 return matches[-1]
         return None
 
+    def _note_state(self, entry: Entry, path: Path) -> None:
+        """Keeps the access keys, snapshot or status in an entry of the journal at ``path``."""
+        if isinstance(entry, Access):
+            self.access = entry
+        elif isinstance(entry, Snapshot):
+            self.snapshot = entry
+            self._clean.add(path)
+        elif isinstance(entry, Report) and self.node in entry.nodes:
+            self.status = entry.nodes[self.node].status
+
+    def _heights_lost_at_end(self, following: Path | None) -> range:
+        """The heights lost from the end of the journal read last, as the next start or the disk
+        shows them. ``following`` is the next journal, if there is one."""
+        if following is not None:
+            return self.unrecorded.get(following, range(0))
+        if self.snapshot is None:
+            return range(self.height + 1, self._stored_height + 1)
+        return range(0)
+
     def _rebuilt_executions(self, heights: range) -> Iterator[Record]:
         """Yields an execution record for each block at ``heights`` that ``restore`` supplied."""
         for block in filter(None, map(self._lost_blocks.get, heights)):
@@ -173,18 +192,12 @@ class History:
             yield from self._rebuilt_executions(self.unrecorded[path])
             yield NodeChanged(self.last_us, self.node, "down")
         for entry in self._entries(path):
-            if isinstance(entry, Access):
-                self.access = entry
-            if isinstance(entry, Snapshot):
-                self.snapshot = entry
-                self._clean.add(path)
+            self._note_state(entry, path)
             if isinstance(entry, Report):
                 if entry.clock_us - entry.at_us > ahead_us + STEP_US:
                     ahead_us = entry.clock_us - entry.at_us
                 if entry.traffic is not None:
                     traffic = entry.traffic
-                if self.node in entry.nodes:
-                    self.status = entry.nodes[self.node].status
             elif not isinstance(entry, Record):
                 continue
             at_us = max(self.last_us, entry.at_us + ahead_us)
@@ -200,11 +213,7 @@ class History:
                 yield replace(entry, at_us=at_us)
         self.traffic += traffic
         if is_up:
-            # Add the blocks lost from this journal's end, as the next start or the disk shows them.
-            if following is not None and following in self.unrecorded:
-                yield from self._rebuilt_executions(self.unrecorded[following])
-            elif following is None and self.snapshot is None:
-                yield from self._rebuilt_executions(range(self.height + 1, self._stored_height + 1))
+            yield from self._rebuilt_executions(self._heights_lost_at_end(following))
             yield NodeChanged(self.last_us, self.node, "down")
 
     def _entries(self, path: Path) -> Iterator[Entry]:
