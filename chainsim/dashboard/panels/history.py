@@ -143,30 +143,32 @@ def _faults(scene: Scene) -> Iterator[Entry]:
                 at_us = fault.from_us or NEVER_US  # the next one matters most
                 yield Entry(at_us, Rank.PLANNED, (mark[0], "dim"), text, weight=-at_us)
             continue
-        rank, length = Rank.FAULT, ""
         # The fault "diverge" corrupts a validator's state once. It counts as lasting for as long as
         # that state stays wrong.
         is_diverged = fault.kind == "diverge" and not diverged.isdisjoint(fault_periods[-1].nodes)
-        # `EVENTS` are faults without a length, such as a proposed change of validators. Whether
-        # one took effect is known only at the run's end.
-        is_known = scene.mode == "OVER" or fault.kind not in EVENTS
-        if is_known and all(line.no_effect for line in fault_periods):
-            length = "no effect"
-        elif fault.kind in EVENTS and not is_diverged:
-            pass
-        elif is_diverged or any(line.until_us is None for line in fault_periods):
-            rank, length = Rank.ACTIVE, _lasting(scene)
-        elif (count := len({line.from_us for line in fault_periods})) > 1:
-            length = f"{count:,} times"
-        elif (
-            length_us := max(line.until_us or 0 for line in fault_periods)
-            - fault_periods[0].from_us
-        ):
-            length = long_duration(length_us)
-        text, brief = (
-            fault_phrase(scene, index, fault_periods, brief=is_brief) for is_brief in (False, True)
-        )
+        rank, length = _rank_and_length(scene, fault.kind, fault_periods, is_diverged=is_diverged)
+        text = fault_phrase(scene, index, fault_periods, brief=False)
+        brief = fault_phrase(scene, index, fault_periods, brief=True)
         yield Entry(fault_periods[0].from_us, rank, mark, text, length, brief)
+
+
+def _rank_and_length(
+    scene: Scene, kind: str, periods: list[FaultLine], *, is_diverged: bool
+) -> tuple[Rank, str]:
+    """Returns the rank of a fault that has begun, and the text on how long it lasted."""
+    # `EVENTS` are faults without a length, such as a proposed change of validators. Whether one
+    # took effect is known only at the run's end.
+    is_known = scene.mode == "OVER" or kind not in EVENTS
+    if is_known and all(line.no_effect for line in periods):
+        return Rank.FAULT, "no effect"
+    if kind in EVENTS and not is_diverged:
+        return Rank.FAULT, ""
+    if is_diverged or any(line.until_us is None for line in periods):
+        return Rank.ACTIVE, _lasting(scene)
+    if (count := len({line.from_us for line in periods})) > 1:
+        return Rank.FAULT, f"{count:,} times"
+    length_us = max(line.until_us or 0 for line in periods) - periods[0].from_us
+    return Rank.FAULT, long_duration(length_us) if length_us else ""
 
 
 def _service(scene: Scene) -> Iterator[Entry]:

@@ -58,19 +58,7 @@ def causes(scene: Scene) -> Iterator[str]:
         yield "The validators boot."
         return
     if health is Health.HEALTHY:
-        who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
-        if is_stalled:
-            yield sentences([f"{stall}, although {who} part"])
-            return
-        troubles = list(money_troubles(scene))
-        yield from (f"{clause}; {'; '.join(troubles) or f'{who} part'}." for clause in absent)
-        if troubles:
-            yield f"{'; '.join(troubles)}, although {who} part."
-            yield f"{troubles[0]}."
-        else:
-            yield from (f"{clause}." for clause in absent)
-            yield sentences([f"{who} part{_leadership(scene)}"])
-            yield sentences([f"{who} part"])
+        yield from _while_healthy(scene, absent, stall if is_stalled else "")
         return
     lead = f"{stall}: " if is_stalled and health is Health.DEGRADED else ""
     if margin.halted and not margin.needs_byzantine:
@@ -139,6 +127,25 @@ def _leadership(scene: Scene) -> str:
     if len(scene.committee.leaders) == 1:
         return f"; only {names_of(scene, scene.committee.leaders)} may lead"
     return f", and {scene.info.name(scene.leader)} leads"
+
+
+def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]:
+    """Yields the wordings for a healthy network. ``absent`` has the wordings of ``_absent``, and
+    ``stall`` says for how long nothing became final; it is "" unless the network is stalled."""
+    margin = scene.margin
+    who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
+    if stall:
+        yield sentences([f"{stall}, although {who} part"])
+        return
+    troubles = list(money_troubles(scene))
+    yield from (f"{clause}; {'; '.join(troubles) or f'{who} part'}." for clause in absent)
+    if troubles:
+        yield f"{'; '.join(troubles)}, although {who} part."
+        yield f"{troubles[0]}."
+    else:
+        yield from (f"{clause}." for clause in absent)
+        yield sentences([f"{who} part{_leadership(scene)}"])
+        yield sentences([f"{who} part"])
 
 
 def _fork(scene: Scene, fork: Fork) -> Iterator[str]:

@@ -43,6 +43,33 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
     )
     # The protocol's main message types (its ``course``) come first, in their order.
     table.add_row("by type", _counts(sent.by_type, first=protocol.course))
+    _add_transactions(table, summary, gap)
+    if trades := summary.settlement.dvp:
+        table.add_row("DvP trades", _counts(trades, first=tuple(trades)))
+    if summary.settlement.queues:
+        for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
+            table.add_row(*row)
+    for label, text in figure_rows(summary, gap).items():
+        table.add_row(label, text)
+    _add_waits(table, summary)
+    if summary.finality_stages_us:
+        stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
+        table.add_row("median steps", Columns(stages, padding=(0, 3)))
+    changes, attempted = summary.view_changes, summary.view_changes_attempted
+    count = str(changes)
+    if attempted > changes:
+        count = f"{changes} completed{gap}{attempted} attempted"
+    table.add_row(protocol.say("view changes"), count)
+    _add_busiest_resources(table, summary, gap)
+    if summary.misbehaviour:
+        caught = (f"{line.node}: {line.kind}" for line in summary.misbehaviour)
+        table.add_row("caught", Text(gap.join(caught), style="yellow"))
+    table.columns[0].style = "dim"
+    table.columns[0].no_wrap = True
+    return table
+
+
+def _add_transactions(table: Table, summary: RunSummary, gap: str) -> None:
     work = summary.transactions
     counts = f"{work.total}{gap}{work.final:,} final{gap}{work.failed:,} refused"
     counts += f"{gap}{plural(work.repeats, 'repeat')}" if work.repeats else ""
@@ -54,13 +81,9 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
         table.add_row("", f"{executed:,} of these executed: the requests table has the codes")
     if work.failed or work.repeats:
         table.add_row("by code", _counts(work.by_code, first=("OK",)))
-    if trades := summary.settlement.dvp:
-        table.add_row("DvP trades", _counts(trades, first=tuple(trades)))
-    if summary.settlement.queues:
-        for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
-            table.add_row(*row)
-    for label, text in figure_rows(summary, gap).items():
-        table.add_row(label, text)
+
+
+def _add_waits(table: Table, summary: RunSummary) -> None:
     waits = {
         reason: wait
         for reason, wait in summary.load.waits_us.items()
@@ -73,26 +96,15 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
             for name, wait in waits.items()
         )
         table.add_row("requests", "\n".join(lines))
-    if summary.finality_stages_us:
-        stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
-        table.add_row("median steps", Columns(stages, padding=(0, 3)))
-    changes, attempted = summary.view_changes, summary.view_changes_attempted
-    count = str(changes)
-    if attempted > changes:
-        count = f"{changes} completed{gap}{attempted} attempted"
-    table.add_row(protocol.say("view changes"), count)
+
+
+def _add_busiest_resources(table: Table, summary: RunSummary, gap: str) -> None:
     for resource, label in RESOURCES.items():
         uses = [use for use in summary.resources if use.resource == resource and use.busy_ppm]
         if uses:
             use = max(uses, key=lambda use: use.busy_ppm)
             busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
             table.add_row(f"busiest {label}", f"{busy}{gap}queued up to {seconds(use.max_wait_us)}")
-    if summary.misbehaviour:
-        caught = (f"{line.node}: {line.kind}" for line in summary.misbehaviour)
-        table.add_row("caught", Text(gap.join(caught), style="yellow"))
-    table.columns[0].style = "dim"
-    table.columns[0].no_wrap = True
-    return table
 
 
 def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:

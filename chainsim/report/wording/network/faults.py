@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.business import noun_of
 from chainsim.report.wording.names import FaultNames, Names
+from chainsim.results.values.nodes import Censored
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import percent, plural, seconds
@@ -26,7 +27,7 @@ from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
 from scenarios.derived_facts import conduct
-from scenarios.faults.base import several
+from scenarios.faults.base import Fault, several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Clog, Link, Mangle, Partition
@@ -194,13 +195,7 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
     # Some behaviours censor requests only to prepare a fork or a false result. Those are described
     # by their real aim further below, not as censorship.
     if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
-        noun = noun_of(entry.type for entry in line.censored)
-        count = plural(sum(entry.count for entry in line.censored), noun)
-        victims = names.of(entry.party for entry in line.censored)
-        # The sender of a membership change is not its subject.
-        is_membership = all(entry.type == "VALIDATOR_UPDATE" for entry in line.censored)
-        word = "sent by" if is_membership else "of"
-        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {word} {victims}"
+        return _censorship(line, line.censored, names)
     template = _PROPOSALS.get(line.kind, "")
     if is_users(line.behaviour):  # an attack that the user wrote
         return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
@@ -208,32 +203,46 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
         template = "{who} " + traits.DEED
     if scenario is None or not 0 <= line.index < len(scenario.faults):
         return names.fault(line, template, with_leader=True)
-    detail = ""
     match fault := scenario.faults[line.index]:
         case Mangle() | Link() if fate := _fate(fault):
             again = " and sent again" if retransmission_note(scenario, fault) else ""
             return f"{_messages(fault, line, names)} were {fate}{again}"
         case Clog():
             return f"{_messages(fault, line, names)} were held back"
+    return names.fault(line, template, with_leader=True) + _setting(fault, line, names, scenario)
+
+
+def _censorship(line: FaultLine, censored: Sequence[Censored], names: FaultNames) -> str:
+    noun = noun_of(entry.type for entry in censored)
+    count = plural(sum(entry.count for entry in censored), noun)
+    victims = names.of(entry.party for entry in censored)
+    # The sender of a membership change is not its subject.
+    is_membership = all(entry.type == "VALIDATOR_UPDATE" for entry in censored)
+    word = "sent by" if is_membership else "of"
+    return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {word} {victims}"
+
+
+def _setting(fault: Fault, line: FaultLine, names: FaultNames, scenario: Scenario) -> str:
+    """Returns the ending of a fault's phrase that gives its notable setting, or ""."""
+    match fault:
         case Partition(asymmetric=True):
-            detail = ", in one direction only"
+            return ", in one direction only"
         case Outsider(impersonates="primary"):
-            detail = " in the leader's name"
+            return " in the leader's name"
         case Outsider() if fault.impersonates == FORMER_KEYS:
-            detail = " with validators' former keys"
+            return " with validators' former keys"
         case Outsider(impersonates=str(member)):
-            detail = f" in the name of {names.of([member])}"
+            return f" in the name of {names.of([member])}"
         case Skew() | Jump():
-            detail = f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
+            return f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
         case Drift():
-            detail = f" (running at {100 * fault.rate / PPM:.10g} % speed)"
+            return f" (running at {100 * fault.rate / PPM:.10g} % speed)"
         case Crash(mode="amnesia"):
-            detail = " and lost all stored data"
-        case Restart() if not conduct(scenario).remembers_votes and names.are_validators(
-            line.nodes
-        ):
-            detail = " and, with these settings, forgot all votes"
-    return names.fault(line, template, with_leader=True) + detail
+            return " and lost all stored data"
+        case Restart() if not conduct(scenario).remembers_votes:
+            if names.are_validators(line.nodes):
+                return " and, with these settings, forgot all votes"
+    return ""
 
 
 def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:

@@ -151,25 +151,11 @@ def figures(
     yield from _losses(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
-    # Warnings about what the run did not test come early, because nothing else shows these gaps.
-    yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
-    yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
-    yield from _untested(summary)
-    for phrase in warnings(summary):
-        if phrase.topic == "liveness-not-judged" and phrase.topic not in reported:
-            yield Row("warning", phrase.text, Topic.WARNING, "warning")
-    # So does a payment to an account that the investor has left, since it counts as settled.
-    for line in summary.expectations:
-        for remark in line.warnings:
-            if remark.kind == "old-account":
-                yield Row("warning", f"{line.name}: {remark.text}", Topic.WARNING, "warning")
+    yield from _early_warnings(summary, reported)
     if "overnight" not in reported:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
         yield Row("overnight", owed, Topic.LOSS, "warning")
-    delayed = (setback for setback in summary.money.setbacks or () if setback.result == "delayed")
-    delays_us = [setback.longest_us for setback in delayed]
-    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
-        yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
+    yield from _delayed(summary)
     yield from validator_rows.outage_rows(summary, scenario)
     yield from validator_rows.leader_rows(summary)
     faulty = validator_rows.faulty_validators(summary, scenario)
@@ -190,14 +176,8 @@ def figures(
     # A refusal only shows that a rule worked, so it comes after warnings and proofs of cheating.
     yield from _limit_refusals(summary)
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
-    if "idle-faults" in outcome_of(summary).concerns:
-        for fault in idle_faults(summary):
-            text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
-            yield Row("untested", f"{text}: {fault.no_effect}", Topic.WARNING, "warning")
-    for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
-        if sale.compared:
-            share = f"{sale.compared - sale.differing} of {sale.compared}"
-            yield Row("auction", f"{sale.series}: {share} figures as published")
+    yield from _idle_faults(summary)
+    yield from _auctions(summary)
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary), Topic.ROUTINE)
     yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
@@ -220,6 +200,42 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
             # On a full screen, the topic decides whether this row is dropped in favour of losses.
             topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
             yield Row("load", text, topic, "warning" if is_behind else "")
+
+
+def _early_warnings(summary: RunSummary, reported: Container[str]) -> Iterator[Row]:
+    # Warnings about what the run did not test come early, because nothing else shows these gaps.
+    yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
+    yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
+    yield from _untested(summary)
+    for phrase in warnings(summary):
+        if phrase.topic == "liveness-not-judged" and phrase.topic not in reported:
+            yield Row("warning", phrase.text, Topic.WARNING, "warning")
+    # Nothing else shows a payment to an account that the investor has left: it counts as settled.
+    for line in summary.expectations:
+        for remark in line.warnings:
+            if remark.kind == "old-account":
+                yield Row("warning", f"{line.name}: {remark.text}", Topic.WARNING, "warning")
+
+
+def _delayed(summary: RunSummary) -> Iterator[Row]:
+    delayed = (setback for setback in summary.money.setbacks or () if setback.result == "delayed")
+    delays_us = [setback.longest_us for setback in delayed]
+    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
+        yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
+
+
+def _idle_faults(summary: RunSummary) -> Iterator[Row]:
+    if "idle-faults" in outcome_of(summary).concerns:
+        for fault in idle_faults(summary):
+            text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
+            yield Row("untested", f"{text}: {fault.no_effect}", Topic.WARNING, "warning")
+
+
+def _auctions(summary: RunSummary) -> Iterator[Row]:
+    for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
+        if sale.compared:
+            share = f"{sale.compared - sale.differing} of {sale.compared}"
+            yield Row("auction", f"{sale.series}: {share} figures as published")
 
 
 def _unplanned(summary: RunSummary) -> str:
