@@ -245,3 +245,19 @@ def screen(app: App, width: int, height: int) -> str:
         taken[y][x : x + wide] = b"x" * wide
         rows[y][x : x + wide] = cells("".join(words for words, _ in one), wide)
     return "".join("".join(row).rstrip() + "\n" for row in rows)
+
+
+FAST = ("consensus.signatures=fast",)
+
+
+def paused(scenario: Scenario, at_us: int) -> App:
+    app = App(live(scenario), 1_000)
+    app.player.playing = False
+    until(app.run, at_us)
+    return app
+
+
+def ended(scenario: Scenario) -> App:
+    app = App(live(scenario), 1_000)
+    finish(app.run)
+    return app

@@ -7,16 +7,18 @@ import pytest
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.unit.dashboard.support import (
+    FAST,
     HOUR_US,
     box,
     cause,
+    ended,
     in_view,
     label,
+    paused,
     screen,
     tile,
     until,
 )
-from tests.unit.dashboard.test_opening_words import FAST, ended, paused
 
 pytestmark = pytest.mark.slow
 

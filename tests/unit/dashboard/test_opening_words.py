@@ -13,11 +13,12 @@ from chainsim.support.text.amounts import Units
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.unit.dashboard.support import (
+    FAST,
     TEXT,
     box,
     cause,
-    finish,
-    live,
+    ended,
+    paused,
     screen,
     small,
     tile,
@@ -26,21 +27,6 @@ from tests.unit.dashboard.support import (
 )
 
 pytestmark = pytest.mark.slow
-
-FAST = ("consensus.signatures=fast",)
-
-
-def paused(scenario: Scenario, at_us: int) -> App:
-    app = App(live(scenario), 1_000)
-    app.player.playing = False
-    until(app.run, at_us)
-    return app
-
-
-def ended(scenario: Scenario) -> App:
-    app = App(live(scenario), 1_000)
-    finish(app.run)
-    return app
 
 
 def spans(app: App, width: int, height: int) -> set[tuple[str, str]]:
