@@ -4,7 +4,8 @@ While others decide blocks, each member that is running and connected votes for 
 a time limit. Otherwise a validator could drop out unnoticed, and the next crash would halt the
 network. A validator that moved to a later view alone is exempt until others follow, because it may
 not vote in earlier views (rule 12). A leader that signs two conflicting NEW-VIEWs can also keep a
-validator from voting in that view.
+validator from voting in that view. No vote is required of a validator while a fault delays only the
+votes of an earlier phase to it, such as PREPAREs, because the decision may reach it first.
 """
 
 # A member that misses that time limit is *absent*. One that lags behind the chain, but within the
@@ -30,7 +31,7 @@ from chainsim.checks.liveness.profiles import profile_of
 from chainsim.checks.liveness.progress import Deadline
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Agreed, Executed, Reached, Record, Signed
+from chainsim.trace.records import Agreed, Executed, Hindered, Reached, Record, Signed
 from consensus.messages import NewView
 from consensus.types import NodeId, Sequence, View
 
@@ -68,6 +69,9 @@ class Participation(ClusterCheck):
         self._opened: dict[tuple[int, View, NodeId], set[bytes]] = {}
         """(epoch, view, Byzantine sender) -> the digests of the NEW-VIEWs that it sent."""
         self._transfer_us: dict[NodeId, int] = {}
+        self._in_order_us: dict[NodeId, int | None] = {}
+        """Since when votes reach a member in the order of their phases again; None while a fault
+        delays those of an early phase."""
         profile = profile_of(context.protocol)
         self._diagnosis: Final = profile.diagnosis(self.cluster, profile.causes)
         self._absent: dict[NodeId, tuple[Deadline, Sequence, Observation]] = {}
@@ -84,7 +88,19 @@ class Participation(ClusterCheck):
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         recorder.subscribe(Agreed, self._on_agreed)
+        recorder.subscribe(Hindered, self._on_impairments)
         self._diagnosis.listen(recorder)
+
+    def _on_impairments(self, record: Hindered) -> None:
+        """Note the members whose PREPAREs a fault delays. The COMMITs of the others may then decide
+        each block first, and a correct member has no reason to send its own."""
+        early_votes = {vote.TYPE for vote in self.context.protocol.votes[:-1]}
+        for node, since_us in self._in_order_us.items():
+            if since_us is None:
+                self._in_order_us[node] = record.at_us
+        for types, links in record.delayed:
+            if not early_votes.isdisjoint(types):
+                self._in_order_us.update((receiver, None) for _, receiver in links)
 
     def _on_turn(self, node: NodeId) -> None:
         """Excuse a validator that has turned Byzantine, unless it was absent before then."""
@@ -149,8 +165,9 @@ class Participation(ClusterCheck):
         latest_us = now_us - REJOIN_INTERVALS * self.context.parameters.status_interval_us
         self._note_trailing(now_us, latest_us)
         for node, (first, since_us) in self._missed.items():
-            if since_us < latest_us and node not in self._absent:
-                absence = self._absence(node, since_us, with_leader=True)
+            in_order_us = self._in_order_us.get(node, 0)
+            if since_us < latest_us and node not in self._absent and in_order_us is not None:
+                absence = self._absence(node, max(since_us, in_order_us), with_leader=True)
                 if absence is not None and absence.due_us < now_us:
                     self._first_missed[node] = first
                     if absence.since_us <= self._chances[0]:
@@ -215,6 +232,14 @@ class Participation(ClusterCheck):
             return None if quorum is None else quorum.since_us
         times = (connectivity.connected_since(node, quorum) for quorum in connectivity.quorums())
         return min((at_us for at_us in times if at_us is not None), default=None)
+
+    def _able_to_vote_since(self, node: NodeId) -> int | None:
+        """The time since which no fault keeps a member from sending its final votes, or None."""
+        connected_us = self._connected_since(node, with_leader=True)
+        in_order_us = self._in_order_us.get(node, 0)
+        if connected_us is None or in_order_us is None:
+            return None
+        return max(connected_us, in_order_us)
 
     def _absence(self, node: NodeId, since_us: int, *, with_leader: bool) -> Deadline | None:
         """Returns the period within which a silent validator must take part again. Returns None if
@@ -292,7 +317,7 @@ class Participation(ClusterCheck):
         for node, cause in self._halted.items():
             yield f"{node} never votes again: {cause}"
         for node in self._members():
-            if self._connected_since(node, with_leader=True) is None:
+            if self._able_to_vote_since(node) is None:
                 yield self.say("a fault affects {} or its primary", node)
             elif self._view_of(node) > self._newest:
                 _, view = self._view_of(node)
@@ -303,7 +328,7 @@ class Participation(ClusterCheck):
         return {
             node: able_us
             for node in self._members()
-            if (able_us := self._connected_since(node, with_leader=True)) is not None
+            if (able_us := self._able_to_vote_since(node)) is not None
             and self._view_of(node) <= self._newest
         }
 

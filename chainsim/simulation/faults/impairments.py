@@ -68,6 +68,7 @@ class _LinkEffects:
         self.degraded: list[_Link] = []
         self.dropped: list[tuple[tuple[str, ...], list[_Link]]] = []
         self.losses: list[tuple[int, tuple[str, ...], list[_Link]]] = []
+        self.delayed: list[tuple[tuple[str, ...], list[_Link]]] = []
         self.latency_us = self.shared_us = 0
         self.shared: set[_Link] = set()
 
@@ -102,6 +103,8 @@ class _LinkEffects:
         types = rule.mangler.action.types if rule.mangler else ()
         if self.world.network.ORDERED and rule.holds_until_end:
             types = ()  # messages of all types wait behind a held one
+        if types and rule.mangler and rule.mangler.action.delay_us:
+            self.delayed.append((types, links))
         impairs, rule_us, chance = _impairs(rule), _latency_us(rule), max(rule.loss, rule.corrupt)
         for link in links:
             if impairs or link in self.cut:
@@ -151,6 +154,7 @@ class _LinkEffects:
                 if types and (source, target) not in lost
             ),
             tuple((index, types, named(links)) for index, types, links in self.losses),
+            tuple((types, named(links)) for types, links in self.delayed),
         )
 
 

@@ -241,6 +241,8 @@ class Hindered(Record, frozen=True, tag="hindered"):
     losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(fault's index, message types, links) wherever a fault stops every message of these types,
     even if only while a flapping link is down. An empty tuple of types means all types."""
+    delayed: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
+    """(message types, links) wherever a fault delays only these types, so that others pass them."""
 
     def dead(self) -> frozenset[tuple[NodeId, NodeId]]:
         """The links that are cut, or on which every message is dropped."""

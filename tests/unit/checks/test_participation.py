@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult, CheckSuite, NodeStatus
+from chainsim.testing import cluster
 from chainsim.trace.records import Hindered, NodeChanged, Reached, Record
 from consensus.declaration import Declaration
 from consensus.messages import Prepare
@@ -249,3 +250,31 @@ def test_blocks_missed_in_one_burst_after_idle_time_count_as_one(gap_us: int, ok
         at_us = 60 * SECOND + index * gap_us
         story.decide(at_us, story.block(at_us, [Act("alice", 3 + index)]), OTHERS)
     assert blocks.verdict(*story.records[known:], end_s=66).ok == ok
+
+
+def test_a_member_need_not_commit_until_its_prepares_are_no_longer_delayed() -> None:
+    def delay(second: int, kind: str) -> Hindered:
+        return Hindered(at(second), "", (), (), 0, 0, delayed=(((kind,), (("v0", "v3"),)),))
+
+    blocks = Blocks(40, range(5, 100))
+    result = blocks.verdict(delay(4, "prepare"))
+    assert result.ok
+    assert "a fault affects v3" in result.detail
+    assert not blocks.verdict(delay(4, "commit")).ok
+    assert not blocks.verdict(delay(30, "prepare")).ok
+    healed = blocks.verdict(delay(4, "prepare"), Hindered(at(20), "", (), (), 0, 0))
+    assert "From 20 s on, v3 could reach a quorum" in healed.detail
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("by", ["50ms", "3s"])
+def test_commits_that_pass_delayed_prepares_raise_no_alarm(protocol: str, by: str) -> None:
+    c = cluster(4, protocol=protocol)
+    c.delay("prepare", by=by, to="r2")
+    for number in range(50):
+        c.submit(f"payment-{number}")
+        c.run_for("1s")
+    c.heal()
+    c.settle()
+    assert len(c.final) == 50
+    c.check()
